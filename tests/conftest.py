@@ -43,6 +43,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 PATIENCE = float("inf") if "HYPOTHESIS_PROFILE" in os.environ else 40.0
 """CPU-seconds after which a test draws no further examples."""
 
+THOROUGH_ONLY = ("slow", "server", "cluster")
+"""The markers of tests that are skipped without --thorough."""
+
 PASSED_OVER = "passed over"
 """The name of a test's property that says how many examples it left out."""
 
@@ -54,6 +57,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     profile = "thorough" if config.getoption("thorough") else "quick"
     settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", profile))
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if config.getoption("thorough"):
+        return
+    for item in items:
+        for name in THOROUGH_ONLY:
+            if item.get_closest_marker(name):
+                item.add_marker(pytest.mark.skip(reason=f"marked {name}: `pytest --thorough` runs it"))
 
 
 def pytest_collection_finish() -> None:
