@@ -108,9 +108,9 @@ def test_a_mutant_of_the_catalogue(tmp_path: Path) -> None:
     ("change", "message"),
     [
         ({"schema": "other/1"}, "its schema is 'other/1'"),
-        ({"model": {}}, "it does not say which model it is about"),
-        ({"finding": None, "trace": None}, "the saved result has no counterexample"),
-        ({"trace": {"start": {}}}, "the saved counterexample is damaged"),
+        ({"model": {}}, "model has no field 'name'"),
+        ({"finding": None, "trace": None}, "has no counterexample"),
+        ({"trace": {"start": {}}}, "is damaged: save it again"),
     ],
 )
 def test_files_that_cannot_be_replayed(saved: Path, change: dict[str, Any], message: str) -> None:

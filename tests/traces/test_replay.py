@@ -172,5 +172,5 @@ def test_nothing_to_replay() -> None:
 def test_damaged() -> None:
     data = saved(Overshoots())
     del data["trace"]["steps"][0]["picks"]
-    with pytest.raises(DscheckError, match="damaged: KeyError"):
+    with pytest.raises(DscheckError, match=r"damaged: .*steps\[0\] has no field 'picks'"):
         replay(data, Overshoots())

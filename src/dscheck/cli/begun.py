@@ -14,6 +14,7 @@ import click
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.files import whole
 from dscheck.checker.search.checkpoint import read, writing
+from dscheck.checker.stored import COMMAND
 from dscheck.cli.help_sections import option
 from dscheck.cli.options import on_cluster, seconds
 
@@ -37,7 +38,7 @@ def kept(folder: Path | None, arguments: Sequence[str]) -> Iterator[None]:
     if folder is None or (file := folder / _COMMAND).exists():
         yield
         return
-    command = {"folder": str(Path.cwd()), "arguments": list(arguments)}
+    command = {"schema": COMMAND.schema, "folder": str(Path.cwd()), "arguments": list(arguments)}
     with writing(folder):
         folder.mkdir(parents=True, exist_ok=True)
         was_used = any(folder.iterdir())
@@ -53,5 +54,5 @@ def kept(folder: Path | None, arguments: Sequence[str]) -> Iterator[None]:
 
 def find(folder: Path) -> tuple[Path, list[str]] | None:
     """Where a search was begun, and with which arguments; None if there was none."""
-    command = read(folder / _COMMAND, folder=str, arguments=list)
+    command = read(folder / _COMMAND, COMMAND, {"folder": str, "arguments": [str]})
     return None if command is None else (Path(command["folder"]), command["arguments"])

@@ -18,7 +18,6 @@ from dscheck.checker.errors import DscheckError
 from dscheck.checker.importing import modules_beside
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.limits import default_memory, default_workers
-from dscheck.checker.version import version
 
 _TETHERED: Final = """
 import os, threading
@@ -28,6 +27,11 @@ main(prog_name="dscheck")
 """
 """The command, which ends when its input does: so with us, even if we are killed."""
 _COMMAND: Final = (sys.executable, "-P", "-c", _TETHERED, "explore")
+_FOLDER_VERSION: Final = "0.1.0"
+"""Part of the file names in a sweep folder: the first release whose results are still reused.
+
+It does not follow the package version.  Change it only if stored results must all be computed again.
+"""
 
 
 class NoResultError(DscheckError):
@@ -56,7 +60,7 @@ class Job:
     @property
     def digest(self) -> str:
         """The same for the same search of the same code."""
-        return sha256(repr((version(), self.arguments, self.sources)).encode()).hexdigest()[:12]
+        return sha256(repr((_FOLDER_VERSION, self.arguments, self.sources)).encode()).hexdigest()[:12]
 
 
 class Here:

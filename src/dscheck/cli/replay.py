@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,10 +10,9 @@ import click
 from dscheck.checker.catalogue import class_in
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.result import SCHEMA
+from dscheck.checker.stored import RESULT
 from dscheck.checker.traces.regression import as_test as test_of
-from dscheck.checker.traces.replay import Replay
-from dscheck.checker.traces.replay import replay as take_again
+from dscheck.checker.traces.replay import SAVE_AGAIN, SAVED, Replay, replay_saved
 from dscheck.checker.traces.terminal import replay_lines
 from dscheck.cli.completion import models
 from dscheck.cli.console import show
@@ -26,6 +24,7 @@ from dscheck.cli.stepping import walk
 from dscheck.cli.writing import STDOUT, write_text
 
 _outputs: Final = Outputs(*DIAGRAMS)
+_ORIGIN: Final = {"model": {"name": str, "module": str, "file": (str, None), "params": dict}}
 
 
 @click.command(cls=SectionedCommand, no_args_is_help=True)
@@ -51,12 +50,12 @@ def replay(
     """
     if step and as_test:
         raise click.UsageError("--step and --as-test are for different purposes: choose one")
-    saved = _read(file)
+    saved = RESULT.read(file, {**_ORIGIN, **SAVED}, SAVE_AGAIN)
     origin = saved["model"]
     found = _class(model, origin["name"]) if model else _original(file, origin)
     wanted = _outputs.take(options, inputs=[file])
     with located_errors(found):
-        outcome = take_again(saved, found(**origin["params"]))
+        outcome = replay_saved(saved, found(**origin["params"]), file)
     _outputs.write(outcome, wanted)
     if as_test:
         _print_test(saved, outcome)
@@ -73,29 +72,6 @@ def _print_test(saved: dict[str, Any], outcome: Replay) -> None:
     if outcome.finding is None:
         raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
     write_text(STDOUT, test_of(saved["model"], str(saved.get("sentence")), outcome.finding, outcome.trace))
-
-
-def _read(file: Path) -> dict[str, Any]:
-    try:
-        saved = json.loads(file.read_text("utf-8"))
-    except OSError as error:
-        raise DscheckError(f"cannot read {file}: {error.strerror}") from error
-    except ValueError as error:
-        raise DscheckError(f"{file} is not a saved result: {error}") from error
-    schema = saved.get("schema") if isinstance(saved, dict) else None
-    if schema != SCHEMA:
-        raise DscheckError(f"{file} is not a saved result: its schema is {schema!r}, not {SCHEMA!r}")
-    if not _is_origin(saved.get("model")):
-        raise DscheckError(f"{file} is damaged: it does not say which model it is about")
-    result: dict[str, Any] = saved
-    return result
-
-
-def _is_origin(found: Any) -> bool:
-    kinds = {"name": str, "module": str, "file": str | None, "params": dict}
-    return isinstance(found, dict) and all(
-        name in found and isinstance(found[name], kind) for name, kind in kinds.items()
-    )
 
 
 def _original(saved: Path, origin: dict[str, Any]) -> type[Model]:

@@ -17,11 +17,14 @@ from dscheck.checker.files import whole
 from dscheck.checker.line import Line
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.limits import default_workers
+from dscheck.checker.stored import RESULT, SWEEP
 from dscheck.checker.verdict import Verdict
 from dscheck.checker.version import version
 from dscheck.cli.jobs import Elsewhere, Here, Job, NoResultError
 
 _ROLES: Final = {Verdict.HOLDS: "good", Verdict.UNDECIDED: "warning"}
+_ROW: Final = {"verdict": {verdict.value for verdict in Verdict}, "sentence": str, "cost": {"seconds": float}}
+"""The part of a stored result that the table uses."""
 
 
 @dataclass(frozen=True)
@@ -124,7 +127,7 @@ class Table:
         """The table as data: of each search its arguments, and the result as `explore --json` has it."""
         done = zip(self.cells, self.results, strict=True)
         searches = [{"arguments": cell.arguments, "result": result} for cell, result in done]
-        return {"schema": "dscheck.sweep/1", "dscheck": version(), "searches": searches}
+        return {"schema": SWEEP.schema, "dscheck": version(), "searches": searches}
 
 
 def searched(
@@ -155,7 +158,7 @@ def _result(searches: Here | Elsewhere, asked: Sequence[str], into: Path | None,
     job = Job.of(cell.model, [*cell.arguments, *asked])
     file = into and into / f"{cell.name}-{job.digest}.json"
     if file and file.exists():
-        return json.loads(file.read_text("utf-8"))
+        return RESULT.read(file, _ROW, "remove it, and the sweep repeats that search")
     try:
         result = searches.run(job)
     except NoResultError as error:

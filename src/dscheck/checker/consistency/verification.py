@@ -12,13 +12,14 @@ from dscheck.checker.consistency.judgement import Judgement, not_judged
 from dscheck.checker.consistency.levels import implied, resolve
 from dscheck.checker.line import Line
 from dscheck.checker.outcome import Outcome
+from dscheck.checker.stored import VERIFICATION
 from dscheck.checker.verdict import Verdict
 from dscheck.checker.version import version
 from dscheck.histories.building import Builder
 from dscheck.histories.files import progress
 from dscheck.histories.history import History
 
-SCHEMA: Final = "dscheck.verification/1"
+SCHEMA: Final = VERIFICATION.schema
 """The version of what `to_json` gives; a change that would mislead old readers gets a new number."""
 
 

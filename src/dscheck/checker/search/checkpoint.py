@@ -11,6 +11,7 @@ from typing import IO, TYPE_CHECKING, Any, Final
 from dscheck._engine import ModelChanged
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.files import whole
+from dscheck.checker.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
 from dscheck.checker.version import version
 
 if TYPE_CHECKING:
@@ -19,27 +20,30 @@ if TYPE_CHECKING:
     from dscheck.checker.search.reduction import Reduction
     from dscheck.checker.search.request import Request
 
-SCHEMA: Final = "dscheck.checkpoint/1"
+SCHEMA: Final = CHECKPOINT.schema
 EVERY: Final = 600.0
 """Seconds of work that a power cut may cost, if nobody says otherwise."""
+_MANIFEST: Final = {"search": dict, "exchanges?": {"classes": [[str]], "refused": [str]}}
 
 
 class CheckpointError(DscheckError):
     """A checkpoint cannot be written, or belongs to another search."""
 
 
-def read(file: Path, **parts: type) -> dict[str, Any] | None:
-    """What a file of a checkpoint says; None: there is no such file.
+def read(file: Path, stored: Format, shape: Shape) -> dict[str, Any] | None:
+    """Read a JSON file of a checkpoint; None if there is no such file.
 
-    Raises CheckpointError where it lacks one of these parts, as after a power cut.
+    Raises CheckpointError if it is damaged, as after a power cut, or if it or the journal that it describes
+    is from a newer release.
     """
     if not file.exists():
         return None
-    with suppress(ValueError):
-        said = json.loads(file.read_bytes())
-        if isinstance(said, dict) and all(isinstance(said.get(name), kind) for name, kind in parts.items()):
-            return said
-    raise CheckpointError(f"{file} is damaged: begin a new search, in another folder")
+    try:
+        data = stored.read(file, shape, "begin a new search, in another folder")
+        JOURNAL.check(data.get("journal"), file.with_name("journal"))
+    except StoredFileError as error:
+        raise CheckpointError(str(error)) from None
+    return data
 
 
 @contextmanager
@@ -61,7 +65,7 @@ class Checkpoint:
             raise CheckpointError(
                 f"{self._journal} is not of a search, and would be lost: choose another folder"
             )
-        known = read(self._file, search=dict) or {"search": about}
+        known = read(self._file, CHECKPOINT, _MANIFEST) or {"search": {"dscheck": version(), **about}}
         for name, value in about.items():
             if (before := known["search"].get(name)) != value:
                 raise CheckpointError(
@@ -72,8 +76,10 @@ class Checkpoint:
         self._save()
 
     def _save(self) -> None:
+        """Write the manifest.  It holds the journal's version too: the engine must not open a newer one."""
+        manifest = {"schema": SCHEMA, "journal": JOURNAL.schema, **self._about}
         with writing(self.folder), whole(self._file) as draft:
-            draft.write_text(json.dumps({"schema": SCHEMA, **self._about}, indent=2), "utf-8")
+            draft.write_text(json.dumps(manifest, indent=2), "utf-8")
 
     def recall(self, reduction: Reduction, system: System) -> None:
         """Exchange the nodes that the earlier process exchanged in the end."""
@@ -137,9 +143,11 @@ def _changed(error: ModelChanged, system: System) -> CheckpointError:
 
 
 def _described(model: Model, request: Request) -> dict[str, Any]:
-    """All that decides what a search finds, in words; what may change in between is not there."""
+    """All that decides what a search finds, in words; what may change in between is not there.
+
+    Neither the release nor any source text is part of it: the journal's digests detect a changed model.
+    """
     return {
-        "dscheck": version(),
         "model": type(model).__name__,
         "params": {name: repr(value) for name, value in model.params.items()},
         "depth": request.depth,

@@ -16,11 +16,12 @@ from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.properties import JudgedProperty
 from dscheck.checker.search.reduction import Reduced
 from dscheck.checker.search.request import Request
+from dscheck.checker.stored import RESULT
 
 if TYPE_CHECKING:
     import networkx as nx
 
-SCHEMA: Final = "dscheck.result/2"
+SCHEMA: Final = RESULT.schema
 """The version of what `Result.to_json` gives; a change that would mislead old readers gets a new number."""
 
 

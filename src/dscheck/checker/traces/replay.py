@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.errors import DscheckError, HiddenState
 from dscheck.checker.line import Line
@@ -13,6 +13,7 @@ from dscheck.checker.notation.properties import AIDS, ENDINGS, PROPERTIES, SAFET
 from dscheck.checker.outcome import Outcome
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
+from dscheck.checker.stored import RESULT, StoredFileError
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import messages, tell, variables
 from dscheck.checker.traces.from_engine import step as tell_step
@@ -27,6 +28,30 @@ if TYPE_CHECKING:
     from dscheck._engine import Step as Numbers
     from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.slot import State
+
+_STEP: Final = {
+    **dict.fromkeys(("label", "kind", "name", "actor"), str),
+    **{name: [[str]] for name in ("changes", "sent", "gone", "operations")},
+    "message": ([str], None),
+    "picks": [int],
+    "chosen": [str],
+    "beside": ([str], None),
+    "others?": [str],
+}
+_TRACE: Final = {
+    **{name: [str] for name in ("free", "nodes", "budgets")},
+    "start": {"*": str},
+    "steps": [_STEP],
+    "in_flight?": [[str]],
+    "loop?": (int, None),
+}
+SAVED: Final = {
+    "finding?": ({"kind": str, "name": str, "arguments": {"*": str}}, None),
+    "trace?": (_TRACE, None),
+    "request?": {"properties?": ([str], None)},
+}
+"""The shape of the part of a saved result that a replay uses."""
+SAVE_AGAIN: Final = "save it again with `dscheck explore MODEL --json FILE`"
 
 
 @dataclass(frozen=True)
@@ -79,15 +104,34 @@ class Replay(Outcome):
 
 def replay(saved: Mapping[str, Any], model: Model) -> Replay:
     """Take the steps of a result that `Result.to_json` wrote, as far as the model allows them now."""
+    return replay_saved(saved, model, "the saved result")
+
+
+def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Replay:
+    """As `replay`; errors name `source` as the origin of the data."""
+    RESULT.validate(saved, source, SAVED, SAVE_AGAIN)
     if not saved.get("finding") or saved.get("trace") is None:
-        raise DscheckError("there is nothing to replay: the saved result has no counterexample")
+        raise DscheckError(f"there is nothing to replay: {source} has no counterexample")
     try:
         trace, finding = Trace.from_json(saved["trace"]), Finding.from_json(saved["finding"])
-        asked = saved.get("request", {}).get("properties")
-        asked = None if asked is None else set(asked)
+        _check_consistent(trace)
     except (KeyError, TypeError, ValueError, AttributeError) as error:
-        raise DscheckError(f"the saved counterexample is damaged: {error!r}") from error
-    return _Replayer(model, trace, finding, asked).run()
+        raise StoredFileError(f"{source} is damaged: {SAVE_AGAIN} ({error!r})") from error
+    asked = saved.get("request", {}).get("properties")
+    return _Replayer(model, trace, finding, None if asked is None else set(asked)).run()
+
+
+def _check_consistent(trace: Trace) -> None:
+    """Raise ValueError or KeyError if the parts of a trace do not fit together."""
+    if trace.loop is not None and not 0 <= trace.loop <= len(trace.steps):
+        raise ValueError(f"the loop starts after step {trace.loop} of {len(trace.steps)}")
+    for name in set(trace.free) - trace.start.keys():
+        raise ValueError(f"the free variable {name} has no initial value")
+    for step in trace.steps:
+        if any(pick < 0 for pick in step.picks):
+            raise ValueError(f"{step.label} has a negative pick")
+        for operation in step.operations:
+            str(operation)  # fails for an unknown event
 
 
 def retrace(

@@ -8,6 +8,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck.checker.stored import HISTORY
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.files import pieces
 from dscheck.histories.formats.encoding import fraction
@@ -48,6 +49,8 @@ def header(path: Path) -> dict[str, Any]:
     if not _is_there(path):
         return {}
     fields = _first_line(path)
+    if type(fields["dscheck"]) is int and fields["dscheck"] > VERSION:
+        raise HistoryError(HISTORY.too_new(fields["dscheck"]), file=path, line=1)
     if fields["dscheck"] != VERSION or isinstance(fields["dscheck"], bool):
         what = f"version {json.dumps(fields['dscheck'])} of the format"
         raise HistoryError(what, file=path, line=1, fix=f"dscheck knows version {VERSION}")

@@ -8,13 +8,14 @@ from typing import IO, Any, Final
 
 import numpy as np
 
+from dscheck.checker.stored import HISTORY
 from dscheck.histories.building import positions
 from dscheck.histories.events import BEGIN, END, INVOKE, log_entries
 from dscheck.histories.formats.encoding import json_text, to_json
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
 from dscheck.histories.values import NIL
 
-VERSION: Final = 1
+VERSION: Final = HISTORY.version
 HINTS: Final = ("datatype", "initial", "incomplete")
 """What the header says by name rather than under `hints`."""
 _PASSING: Final = "warnings"

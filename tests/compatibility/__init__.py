@@ -1,0 +1,1 @@
+"""Public names keep working, and stored files keep opening."""
