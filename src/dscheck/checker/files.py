@@ -5,7 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
+from typing import Final
+
+_LONGEST_STEM: Final = 240
+"""Bytes of a file's name that the name of its backup keeps: most file systems allow 255 in all."""
 
 
 def is_stream(file: Path) -> bool:
@@ -32,6 +37,36 @@ def whole(file: Path) -> Iterator[Path]:
         os.replace(draft, place)
     finally:
         draft.unlink(missing_ok=True)
+
+
+def back_up(file: Path, replacement: Path) -> Path | None:
+    """Copy a file that is about to be replaced to `.NAME.N.bak` beside it, and return the copy.
+
+    Returns None if no content would be lost.  An earlier backup is reused if it is identical, and is never
+    overwritten.  The name is hidden so that shell patterns and readers of the folder skip it.
+    """
+    import filecmp  # rarely needed
+    import shutil
+
+    place = file.resolve()
+    filecmp.clear_cache()  # it trusts sizes and times
+    if not place.is_file() or not place.stat().st_size or filecmp.cmp(place, replacement, shallow=False):
+        return None
+    stem = os.fsencode(place.name)[:_LONGEST_STEM].decode(errors="ignore")
+    for number in count(1):
+        backup = place.with_name(f".{stem}.{number}.bak")
+        try:
+            backup.touch(0o600, exist_ok=False)
+            break
+        except FileExistsError:
+            if backup.is_file() and not backup.is_symlink() and filecmp.cmp(place, backup, shallow=False):
+                return backup
+    try:
+        shutil.copy2(place, backup)
+    except BaseException:
+        backup.unlink()
+        raise
+    return backup
 
 
 def try_out(file: Path) -> None:

@@ -10,14 +10,15 @@ from typing import Any, Final
 import click
 
 from dscheck.checker.amounts import plural
+from dscheck.checker.files import back_up
 from dscheck.checker.line import Line
 from dscheck.cli.console import show, tell
 from dscheck.cli.help_sections import SectionedCommand, option
 from dscheck.cli.reading import read_history, reading_options, spelled
-from dscheck.cli.writing import check_place, is_stdout
+from dscheck.cli.writing import check_place, check_replaceable, is_stdout
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
-from dscheck.histories.writing import write
+from dscheck.histories.writing import output_format, write
 
 _FROM: Final = "--from"
 
@@ -41,6 +42,7 @@ def _list_formats(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
     "How it is written", "--to", metavar="FORMAT", help="The format of TARGET.  [default: as its name says]"
 )
 @option("How it is written", "--lossy", is_flag=True, help="Write even what loses something, and say what.")
+@option("How it is written", "--force", is_flag=True, help="Replace an existing TARGET, without a backup.")
 @option(
     "How it is written",
     "--formats",
@@ -50,25 +52,38 @@ def _list_formats(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
     callback=_list_formats,
     help="List the formats.",
 )
-def convert(source: tuple[Path, ...], target: Path, to: str | None, lossy: bool, **options: Any) -> None:
+def convert(
+    source: tuple[Path, ...], target: Path, to: str | None, lossy: bool, force: bool, **options: Any
+) -> None:
     """Read SOURCE, a history in a file, in several files or in a folder, and write it to TARGET.
 
     SOURCE may be `-`, standard input, and TARGET standard output.  What was written is read again and
-    compared: a conversion that would lose anything is refused.
+    compared: a conversion that would lose anything is refused.  So is an existing TARGET, unless it looks
+    like an earlier conversion: then its old content is kept in a backup beside it.
     """
     check_place(target, "TARGET", source)
+    if not force and target.is_file():
+        with spelled("--to"):
+            check_replaceable(target, "TARGET", output_format(target, to))
     history = read_history(source, format_flag=_FROM, **options)
     with spelled("--to"):
-        lost = _write(history, target, to, lossy)
+        lost = _write(history, target, to, lossy, force)
     told = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"
     lines = [Line("good", told), *(Line("warning", f"lost: {what}") for what in lost)]
     show(lines, err=is_stdout(target))
 
 
-def _write(history: History, target: Path, to: str | None, lossy: bool) -> list[str]:
+def _keep_old(target: Path, replacement: Path) -> None:
+    """Back up the target: an earlier conversion cannot be distinguished from an original history."""
+    if backup := back_up(target, replacement):
+        show([Line("warning", f"{target} exists: its old content is kept in the backup {backup}")], err=True)
+
+
+def _write(history: History, target: Path, to: str | None, lossy: bool, force: bool) -> list[str]:
     """Write it, and return what was lost; standard output gets a copy, for it cannot be read again."""
     if not is_stdout(target):
-        return write(history, target, to, lossy=lossy)
+        keep_old = None if force else partial(_keep_old, target)
+        return write(history, target, to, lossy=lossy, before_replacing=keep_old)
     with TemporaryDirectory() as folder:
         copy = Path(folder, target.name)
         lost = write(history, copy, to, lossy=lossy)

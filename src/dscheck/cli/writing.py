@@ -1,4 +1,4 @@
-"""Where a command writes: never over what it reads, and known to be possible before a long search."""
+"""Checks of an output path, made before a long search: it is writable, and holds none of the user's data."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from dscheck.checker.errors import DscheckError
 from dscheck.checker.files import is_stream, try_out, whole
 from dscheck.checker.line import visible_lines
 from dscheck.cli.console import tell
+from dscheck.cli.signatures import may_be_own
 
 STDOUT: Final = Path("-")
 Identity = tuple[int, int]
@@ -44,6 +45,23 @@ def check_place(file: Path, hint: str, inputs: Iterable[Path] = ()) -> None:
         wrong = f"{file} cannot be written to: {getattr(error, 'strerror', None) or error}"
     if wrong:
         raise click.BadParameter(wrong, param_hint=hint)
+
+
+def check_replaceable(file: Path, hint: str, kind: str) -> None:
+    """Refuse an existing file unless it may be an earlier output of this kind (see `signatures`).
+
+    A shell pattern after an output option, or a forgotten target, puts an input in the place of the output.
+    """
+    if is_stdout(file) or not file.is_file():
+        return
+    try:
+        if may_be_own(file, kind):
+            return
+        fault = f"is not {kind} output of dscheck"
+    except OSError as error:
+        fault = f"cannot be read ({error.strerror})"
+    fix = "Name another output file, or use --force to replace it."
+    raise click.BadParameter(f"{file} exists and {fault}; nothing was written. {fix}", param_hint=hint)
 
 
 def _obstacle(file: Path, inputs: Iterable[Path]) -> str:

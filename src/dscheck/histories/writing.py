@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import IO, Any, Final
 
@@ -20,18 +21,23 @@ _SUFFIXES: Final = {
 """Formats that a file's name tells."""
 
 
-def write(history: History, path: Path, format: str | None = None, *, lossy: bool = False) -> list[str]:
+def write(
+    history: History,
+    path: Path,
+    format: str | None = None,
+    *,
+    lossy: bool = False,
+    before_replacing: Callable[[Path], object] | None = None,
+) -> list[str]:
     """Write a history; its format, if none is named, is that of the file's name.  Returns what was lost.
 
     What was written is read again and compared: where anything differs, nothing is left behind and
     HistoryError says what would be lost, unless `lossy` allows it.  Raises HistoryError, too, where the
-    format has no place at all for something.
+    format has no place at all for something.  `before_replacing` is called with the complete temporary file
+    just before that is moved to `path`.
     """
-    name = format or _named(path)
+    name = output_format(path, format)
     module = format_module(name)
-    if not hasattr(module, "write"):
-        known = ", ".join(known.name for known in formats() if known.writes)
-        raise WrongOption(f"dscheck does not write the format {name}", fix=f"it writes {known}")
     try:
         with whole(path) as draft:
             with _opened(draft, binary=getattr(module, "BINARY", False)) as file:
@@ -40,9 +46,20 @@ def write(history: History, path: Path, format: str | None = None, *, lossy: boo
             if lost and not lossy:
                 what = f"{name} would lose {', '.join(lost)}"
                 raise HistoryError(what, fix="allow it with {lossy=True}, or choose another format")
+            if before_replacing is not None:
+                before_replacing(draft)
     except OSError as error:
         raise HistoryError(f"cannot be written: {error.strerror or error}", file=path) from error
     return lost
+
+
+def output_format(path: Path, format: str | None) -> str:
+    """The format in which `write` writes this file.  Raises WrongOption if there is no writable one."""
+    name = format or _named(path)
+    if not hasattr(format_module(name), "write"):
+        known = ", ".join(known.name for known in formats() if known.writes)
+        raise WrongOption(f"dscheck does not write the format {name}", fix=f"it writes {known}")
+    return name
 
 
 def _opened(draft: Path, *, binary: bool) -> IO[Any]:
