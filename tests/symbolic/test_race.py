@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import signal
 import threading
@@ -13,10 +12,12 @@ import pytest
 from climbing import Greets, Ladder, Overshoots, Raises, Unreached
 from differential.agreement import check_trace
 from dscheck import HiddenState, Model, Node, Verdict, action, always, explore, require, var
+from dscheck.checker.interrupts import interrupt
 from dscheck.checker.search import race
 from dscheck.checker.search.request import Engine
 from dscheck.checker.search.symbolic.explore import SymbolicSearch
 from dscheck.models.consensus.raft import Raft
+from interrupting import ctrl_c_trigger
 from rules.test_hidden_state import Global
 from sampling import large
 
@@ -84,7 +85,7 @@ def test_an_error_of_the_model_is_raised() -> None:
 def test_an_error_of_an_engine_is_raised_where_there_is_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SymbolicSearch, "run", failing)
     with pytest.raises(RuntimeError, match="out of order"):
-        explore(Raft(nodes=5), engine="auto", time=60)
+        explore(Raft(nodes=5), engine="auto")
 
 
 @pytest.mark.parametrize("limits", [{"states": 50}, {"time": 0.5}], ids=str)
@@ -100,7 +101,7 @@ def test_ctrl_c() -> None:
         if covered.get("states", 0) > 1 and "nodes" in covered:  # both are at work, however slow the machine
             signal.raise_signal(signal.SIGINT)
 
-    result = explore(Raft(nodes=5), engine="auto", audit="none", time=100, progress=press)
+    result = explore(Raft(nodes=5), engine="auto", audit="none", progress=press)
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
     assert result.states > 1
     assert "neither decides" in result.race
@@ -137,13 +138,35 @@ class Endless(Model):
             pass
 
 
-def test_ctrl_c_while_the_model_loops() -> None:
-    hurry = [threading.Timer(after, os.kill, (os.getpid(), signal.SIGINT)) for after in (0.5, 0.6, 0.8)]
-    for timer in hurry:
-        timer.start()
-    result = explore(Endless(), engine="auto")
+def test_ctrl_c_between_the_starts_of_the_engines(monkeypatch: pytest.MonkeyPatch) -> None:
+    def start(runner):
+        if runner.engine == "symbolic":
+            raise KeyboardInterrupt
+        threading.Thread.start(runner)
+
+    monkeypatch.setattr(race._Runner, "start", start)
+    result = explore(Raft(nodes=5), engine="auto", audit="none")
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
-    assert not [thread.name for thread in threading.enumerate() if thread.name.startswith("dscheck ")]
+
+
+def test_ctrl_c_twice_while_the_model_loops(monkeypatch: pytest.MonkeyPatch) -> None:
+    second = iter([lambda _: signal.raise_signal(signal.SIGINT)])
+    monkeypatch.setattr(race, "interrupt", lambda thread: next(second, interrupt)(thread))
+    monkeypatch.setattr(race, "_PATIENCE", float("inf"))
+    with ctrl_c_trigger() as press:
+
+        class Loops(Endless):
+            @action
+            def loop(self) -> None:
+                press()
+                while self.x == 0:
+                    pass
+
+        result = explore(Loops(), engine="auto")
+    assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
+    for thread in threading.enumerate():
+        if thread.name.startswith("dscheck "):
+            thread.join()  # a thread that was left in the loop would never end
 
 
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
@@ -162,15 +185,13 @@ def test_a_verdict_waits_for_no_loop() -> None:
     assert explore(Hasty(), engine="auto").verdict is Verdict.VIOLATED
 
 
-def test_progress_is_told_of_both() -> None:
-    told: list[dict[str, float]] = []
-    explore(
-        Raft(nodes=5),
-        engine="auto",
-        time=3.0,
-        audit="none",
-        progress=lambda numbers: told.append(dict(numbers)),
-    )
-    assert told
-    assert {"states", "depth", "seconds"} <= told[-1].keys()
-    assert any("nodes" in numbers for numbers in told)
+def test_progress_covers_both_engines() -> None:
+    reports: list[dict[str, float]] = []
+
+    def progress(numbers):
+        reports.append(dict(numbers))
+        if "nodes" in numbers:
+            raise KeyboardInterrupt
+
+    explore(Raft(nodes=5), engine="auto", audit="none", progress=progress)
+    assert {"states", "depth", "seconds", "nodes"} <= reports[-1].keys()

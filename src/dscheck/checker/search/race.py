@@ -62,15 +62,15 @@ class _Runner(Thread):
     def wait(self) -> None:
         """Until it has stopped.  It hears that when the model returns; one that never does is interrupted."""
         began = told = monotonic()
-        while not self._is_over.is_set():
+        while self.ident is not None and not self._is_over.is_set():  # Ctrl-C may have prevented the start
             try:
                 self._is_over.wait(_PULSE)  # an interrupted `join` takes the thread for dead
+                if monotonic() - told > _GRACE:
+                    told = monotonic()
+                    interrupt(self)
             except KeyboardInterrupt:  # once more: that is what it is being told
                 if monotonic() - began > _PATIENCE:
                     raise
-            if monotonic() - told > _GRACE:
-                interrupt(self)
-                told = monotonic()
 
     def _told(self, numbers: Mapping[str, float]) -> None:
         self.covered = numbers
@@ -98,11 +98,11 @@ def race(model: Model, request: Request, explore: Explore, progress: Progress | 
     done: SimpleQueue[_Runner] = SimpleQueue()
     alone = [replace(request, engine="explicit", layers=None), replace(request, engine="symbolic")]
     runners = [_runner(type(model)(**model.params), asked, explore, done) for asked in alone]
-    for runner in runners:
-        runner.start()
     ended: list[_Runner] = []
     stop = "interrupted"
     try:
+        for runner in runners:
+            runner.start()
         with limited(request.time, request.memory):
             while len(ended) < len(runners) and not any(one.is_conclusive or one.error for one in ended):
                 ended += _next(done, runners, progress)
