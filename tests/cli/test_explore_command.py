@@ -211,19 +211,18 @@ def test_colours_only_where_they_are_wanted(monkeypatch: pytest.MonkeyPatch) -> 
     assert "\x1b[" not in dscheck(*args, color=True).output
 
 
-def test_progress_goes_to_standard_error() -> None:
-    result = dscheck("explore", "raft", "--nodes", "5", "--time", "1", "--progress")
-    assert " ahead  " in result.stderr
-    assert " ahead  " not in result.stdout
-    assert " ahead  " not in dscheck("explore", "raft", "--nodes", "5", "--time", "1").stderr
+def test_no_progress_without_a_terminal() -> None:
+    assert dscheck("explore", "raft", "--nodes", "5", "--time", "0.5").stderr == ""
 
 
 def test_interrupted_by_the_user() -> None:
     process = popen("explore", "raft", "--nodes", "5", "--progress")
     assert process.stderr is not None
-    process.stderr.readline()
+    progress = process.stderr.readline()
     process.send_signal(signal.SIGINT)
-    output, _ = process.communicate(timeout=60)
+    output, _ = process.communicate()
+    assert " ahead  " in progress
+    assert " ahead  " not in output
     assert process.returncode == 3
     assert "Raft is undecided: no violation in" in output
     assert "then it was interrupted" in output

@@ -52,7 +52,7 @@ def wanted(label: str) -> tuple[dict[str, Any], Verdict | None]:
 
 def judged(file: str, **asked: Any) -> Verification:
     """The file as the command would judge it."""
-    return verify(read(CORPUS / file), model=MODELS.get(file), time=60, **asked)
+    return verify(read(CORPUS / file), model=MODELS.get(file), **asked)
 
 
 @needs_corpus

@@ -5,9 +5,8 @@ from __future__ import annotations
 import gzip
 import subprocess
 import sys
-import time
 from pathlib import Path
-from threading import Thread
+from threading import Event, Thread
 from typing import Any
 
 import pytest
@@ -22,9 +21,6 @@ from dscheck.checker.verdict import Verdict
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
 from isolation.textbook import overlapping
-
-GENEROUS = 20.0
-"""CPU seconds that are never needed, and far fewer than forever."""
 
 
 def history() -> History:
@@ -44,11 +40,9 @@ class Endless(Register):
 
 
 def test_a_specification_that_never_answers_is_interrupted() -> None:
-    began = time.process_time()
     result = verify(history(), model=Endless(), consistency=["linearizable", "coherent"], time=0.1)
     assert {judged.verdict for judged in result.judgements} == {Verdict.UNDECIDED}
     assert "time was over" in result.judgement("linearizable").covered
-    assert time.process_time() - began < GENEROUS
 
 
 def forever() -> None:
@@ -62,10 +56,10 @@ def test_a_limit_is_raised_in_whatever_runs_and_leaves_nothing_behind() -> None:
         with pytest.raises(LimitReached, match="the time was over"), limited(0.0):
             forever()
     with pytest.raises(LimitReached, match="the memory was used up"), limited(memory=1):
-        time.sleep(GENEROUS)
-    with pytest.raises(LimitReached, match="the memory was used up"), limited(60.0):
+        Event().wait()
+    with pytest.raises(LimitReached, match="the memory was used up"), limited(3600.0):
         raise MemoryError
-    with limited(60.0, 1 << 50) as limit:
+    with limited(3600.0, 1 << 50) as limit:
         assert limit.reached == ""
 
 

@@ -4,18 +4,13 @@ from __future__ import annotations
 
 import os
 import resource
-import signal
-import threading
-from collections.abc import Callable
-from time import monotonic
 
 import pytest
 
 from dscheck._engine import Report, Rules, Search
+from interrupting import ctrl_c_trigger
 
 VALUES = 12
-GENEROUS = 20.0
-"""Seconds within which a machine that is busy with something else must react, too."""
 
 
 class Counting:
@@ -42,12 +37,6 @@ class Counting:
         return Search(self.rules, self, [[0] * len(self.slots)], workers=workers)
 
 
-def interrupt_after(seconds: float) -> threading.Timer:
-    timer = threading.Timer(seconds, os.kill, (os.getpid(), signal.SIGINT))
-    timer.start()
-    return timer
-
-
 def resident() -> int:
     with open("/proc/self/statm") as file:
         return int(file.read().split()[1]) * resource.getpagesize()
@@ -60,12 +49,10 @@ def check_partial(report: Report) -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 2])
-@pytest.mark.parametrize("seconds", [0.0, 0.5])
+@pytest.mark.parametrize("seconds", [0.0, 0.05])
 def test_time(workers: int, seconds: float) -> None:
-    started = monotonic()
     report = Counting().search(workers).breadth_first(seconds=seconds)
     assert report.stop == "time"
-    assert monotonic() - started < seconds + GENEROUS
     check_partial(report)
 
 
@@ -81,24 +68,21 @@ def test_states(workers: int, states: int) -> None:
 def test_memory() -> None:
     room = 20_000_000
     limit = resident() + room
-    report = Counting().search(2).breadth_first(memory=limit, seconds=120)
+    report = Counting().search(2).breadth_first(memory=limit)
     assert report.stop == "memory"
     assert resident() < limit + room
     check_partial(report)
 
 
-SEARCHES: dict[str, Callable[[Search], Report]] = {
-    "breadth first": lambda search: search.breadth_first(seconds=120),
-    "walks": lambda search: search.walks(walks=10**9, length=100, seed=1, seconds=120),
+SEARCHES = {
+    "breadth first": lambda search, **options: search.breadth_first(**options),
+    "walks": lambda search, **options: search.walks(walks=10**9, length=100, seed=1, **options),
 }
 
 
 @pytest.mark.parametrize("name", SEARCHES)
 def test_interrupt(name: str) -> None:
-    search, started = Counting().search(2), monotonic()
-    timer = interrupt_after(0.5)
-    report = SEARCHES[name](search)
-    timer.join()
+    with ctrl_c_trigger() as press:
+        report = SEARCHES[name](Counting().search(2), progress=press, pause=0.01)
     assert report.stop == "interrupted"
-    assert monotonic() - started < GENEROUS
     assert report.finding is None

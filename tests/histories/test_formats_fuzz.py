@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import operator
 import random
-import signal
 import tempfile
 import tracemalloc
+from _thread import interrupt_main
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -181,20 +183,10 @@ def test_damaged_files_of_the_corpus(name: str, file: str) -> None:
         survives(name, damaged(whole, chance))
 
 
-@pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="this system has no timers that send signals")
-def test_a_long_read_hears_signals() -> None:
-    class Enough(Exception):  # noqa: N818
-        pass
-
-    def ring(_signal: int, _frame: object) -> None:
-        raise Enough
-
-    content = b"w(1,2,3,4)\n" * 3_000_000
-    before = signal.signal(signal.SIGALRM, ring)
-    try:
-        signal.setitimer(signal.ITIMER_REAL, 0.03)
-        with pytest.raises(Enough):
-            read_foreign("plume", [content])
-    finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, before)
+def test_a_long_read_polls_for_signals() -> None:
+    """Ctrl-C is pending when the engine starts; if it did not poll, it would reach the broken last line."""
+    content = b"w(1,2,3,4)\n" * 300_000 + b"broken\n"
+    steps = [interrupt_main, partial(read_foreign, "plume", [content])]
+    with pytest.raises(KeyboardInterrupt) as raised:
+        list(map(operator.call, steps))  # no bytecode runs in between, so Python does not see it first
+    assert raised.value.__context__ is None

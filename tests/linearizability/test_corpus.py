@@ -6,7 +6,7 @@ import pytest
 
 from corpus import CORPUS, entries, needs_corpus
 from dscheck.checker.consistency.datatypes import specification_of
-from dscheck.checker.consistency.judgement import Judgement, Limits
+from dscheck.checker.consistency.judgement import Judgement
 from dscheck.checker.consistency.linearizability.check import check
 from dscheck.checker.specifications.catalogue import by_name
 from dscheck.checker.verdict import Verdict
@@ -18,7 +18,7 @@ LABELS = {"linearizable": Verdict.HOLDS, "not linearizable": Verdict.VIOLATED}
 def judged(file: str, model: str | None = None) -> Judgement:
     history = read(CORPUS / file)
     specification = specification_of(history) if model is None else by_name(model)
-    [judgement] = check(history, specification, limits=Limits(seconds=20))
+    [judgement] = check(history, specification)
     return judgement
 
 

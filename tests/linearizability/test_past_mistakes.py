@@ -9,6 +9,7 @@ from decimal import Decimal
 from random import Random
 from threading import Thread
 from typing import Any
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -295,9 +296,10 @@ class Slow(Specification):
 def test_the_time_of_slow_steps_is_limited() -> None:
     choices = [("add", number, None, OK) for number in range(8)]
     history = history_of(choices, range(8), range(8, 16), range(8))
-    began = time.monotonic()
-    assert check(history, Slow(), limits=Limits(seconds=0.3))[0].verdict is Verdict.UNDECIDED
-    assert time.monotonic() - began < 3
+    slow = Slow()
+    with patch.object(Slow, "step", autospec=True, side_effect=Slow.step) as step:
+        assert check(history, slow, limits=Limits(seconds=0.3))[0].verdict is Verdict.UNDECIDED
+    assert step.call_count < 30, "three steps use up the time; a slower machine takes fewer"
 
 
 def test_little_time_for_a_long_history() -> None:
@@ -320,13 +322,9 @@ def test_little_time_for_a_long_history() -> None:
     }
     columns |= {"function": (np.arange(count) % 2).astype(np.uint16), "outcome": np.zeros(count, np.uint8)}
     history = replace(two, **columns)
-    for level, seconds, verdict in (
-        ("linearizable", 1.0, Verdict.VIOLATED),
-        ("sequentially-consistent", 0.1, Verdict.UNDECIDED),
-    ):
-        began = time.process_time()
-        assert check(history, level=level, limits=Limits(seconds=seconds))[0].verdict is verdict
-        assert time.process_time() - began < 3
+    assert check(history, level="linearizable")[0].verdict is Verdict.VIOLATED
+    [limited] = check(history, level="sequentially-consistent", limits=Limits(seconds=0.0))
+    assert limited.verdict is Verdict.UNDECIDED
 
 
 def test_what_is_open_at_once_has_a_limit_of_its_own() -> None:

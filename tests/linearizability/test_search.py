@@ -74,7 +74,7 @@ def test_texts_appended_at_once_need_no_patience() -> None:
     letters = "abcdefghijklmnop"
     calls = [*(("append", letter, None, OK) for letter in letters), ("get", None, letters[::-1], OK)]
     history = history_of(calls, [*range(16), 40], [*range(16, 32), 41], range(17))
-    [judged] = check(history, by_name("kv"), limits=Limits(seconds=20))
+    [judged] = check(history, by_name("kv"))
     assert judged.verdict is Verdict.HOLDS
 
 

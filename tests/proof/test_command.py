@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import signal
-import time
 from pathlib import Path
 
 from command import dscheck, popen
@@ -42,10 +41,24 @@ def test_lemmas_are_listed_and_explored_on_demand() -> None:
     assert dscheck("explore", "two_phase_commit", "--property", "word_is_kept").exit_code == 0
 
 
-def test_ctrl_c() -> None:
-    process = popen("prove", "raft", "--search", 10_000_000)
-    time.sleep(2)
+ANNOUNCES = """
+import sys
+from dscheck import always
+from dscheck.models.consensus import raft
+
+class Announces(raft.Raft):
+    @always
+    def is_running(self) -> bool:
+        print("running", file=sys.stderr, flush=True)
+        return True
+"""
+
+
+def test_ctrl_c(tmp_path: Path) -> None:
+    (tmp_path / "announces.py").write_text(ANNOUNCES)
+    process = popen("prove", tmp_path / "announces.py", "--search", 10_000_000)
+    process.stderr.readline()
     process.send_signal(signal.SIGINT)
-    output, errors = process.communicate(timeout=30)
+    output, errors = process.communicate()
     assert process.returncode == 3, errors
     assert "it was interrupted" in output

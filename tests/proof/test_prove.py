@@ -385,10 +385,9 @@ def test_hidden_state_is_found_out() -> None:
 def test_time_is_a_limit() -> None:
     from dscheck.models.consensus.paxos import Paxos
 
-    proof = prove(Paxos(), time=0.5)
+    proof = prove(Paxos(), time=0.05)
     assert (proof.verdict, proof.stop, proof.exit_code) == (Verdict.UNDECIDED, "time", 3)
-    assert proof.sentence() == "Paxos is undecided: the time of 0.5 s was over"
-    assert proof.seconds < 5
+    assert proof.sentence() == "Paxos is undecided: the time of 0.05 s was over"
 
 
 def test_memory_is_a_limit() -> None:

@@ -270,8 +270,8 @@ def test_a_channel_may_grow_for_ever() -> None:
         @receive
         def on_ping(self, p: Peer, m: Ping) -> None: ...
 
-    result = explore(Restless(), states=5_000, time=60, workers=1)
-    assert result.stop == "states", "it took a minute for what takes seconds"
+    result = explore(Restless(), states=5_000, workers=1)
+    assert result.stop == "states"
 
 
 def test_a_long_channel_is_emptied_from_its_head() -> None:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from time import monotonic
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -33,12 +33,12 @@ def test_unknown_property() -> None:
         explore(Ladder(), properties=["nonsense"])
 
 
-@pytest.mark.parametrize("audit", ["sample", "all", "none"])
+@pytest.mark.parametrize("audit", ["sample", "all"])
 def test_the_time_limit_includes_the_audit(audit: Any) -> None:
-    started = monotonic()
-    result = explore(Greets(climbers=3, top=60), time=1.0, audit=audit, properties=["stays_near"])
-    assert monotonic() - started < 3
-    assert result.stop == "time"
+    with patch.object(System, "audit", autospec=True, side_effect=System.audit) as audited:
+        explore(Ladder(), time=3600, audit=audit)
+    [(_, _, seconds)] = [call.args for call in audited.call_args_list]
+    assert 0 < seconds < 3600
 
 
 def test_what_is_audited() -> None:

@@ -137,6 +137,6 @@ def test_a_part_of_a_model_has_only_the_steps_that_are_allowed() -> None:
 
 
 def test_a_time_limit_is_kept() -> None:
-    result = explore(VotesTwice(), time=30)
+    result = explore(VotesTwice(), time=3600)
     assert result.trace is not None
     assert len(result.trace.steps) == 8

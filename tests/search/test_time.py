@@ -1,24 +1,24 @@
-"""Limits end whatever runs, ours or the model's, and what was found by then is told."""
+"""Limits end whatever runs, ours or the model's, and what was found by then is reported.
+
+Without a limit these models never end, or take far longer than a test may.
+"""
 
 from __future__ import annotations
 
+import cProfile
 import os
 import time
 from collections.abc import Callable
 from itertools import count
+from threading import Event
 from typing import Any
 
 import pytest
 
 from dscheck import Model, Node, Verdict, action, always, budget, choose, explore, param, prove, require, var
+from dscheck.checker import interrupts
 from dscheck.checker.search import counterexample
 from engine.test_limits import resident
-
-LIMIT, PATIENCE = 1.0, 20.0
-"""Seconds that are asked for, and those in which also a machine with much else to do is through.
-
-Each of these models takes minutes, or never ends, if nobody looks at the clock.
-"""
 
 
 class Server(Node):
@@ -97,11 +97,9 @@ NASTY = [LoopsInAnAction, LoopsInAProperty, HidesInExceptions, HasManyOptions, S
 
 @pytest.mark.parametrize("verb", [explore, prove])
 @pytest.mark.parametrize("model", NASTY)
-def test_time_ends_every_search(model: type[Model], verb: Callable[..., Any]) -> None:
-    nasty = model()
-    started = time.monotonic()
-    result = verb(nasty, time=0.3)
-    assert time.monotonic() - started < PATIENCE
+def test_time_ends_every_search(model, verb, monkeypatch):
+    monkeypatch.setattr(interrupts, "_SLACK", 0.1)
+    result = verb(model(), time=0.1)
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "time")
     assert "undecided" in result.sentence()
     assert result.to_json()
@@ -123,7 +121,7 @@ class Hoards(Counts):
 @pytest.mark.parametrize("verb", [explore, prove])
 def test_memory_is_a_limit_for_values_too(verb: Callable[..., Any]) -> None:
     before = resident()
-    result = verb(Hoards(), memory=before + 200_000_000, time=PATIENCE)
+    result = verb(Hoards(), memory=before + 200_000_000)
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "memory")
     assert resident() < before + 400_000_000
 
@@ -147,15 +145,11 @@ class Chain(Model):
         return self.at != self.length
 
 
-def test_what_was_found_is_told_though_time_is_over(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The search takes a moment; what makes its trace read better would take for ever."""
-
-    def endless(*_: Any) -> Any:
-        while True:
-            time.sleep(0.01)
-
-    monkeypatch.setattr(counterexample, "simplest", endless)
-    result = explore(Chain(length=50), time=LIMIT)
+def test_a_violation_is_reported_if_time_ends_while_its_trace_is_simplified(monkeypatch):
+    monkeypatch.setattr(interrupts, "_SLACK", 0.0)
+    monkeypatch.setattr(counterexample, "simplest", lambda *_: Event().wait())
+    monkeypatch.setattr(counterexample, "limited", lambda seconds: interrupts.limited(seconds / 1e6))
+    result = explore(Chain(length=50), time=3600)
     assert (result.verdict, result.stop) == (Verdict.VIOLATED, "violation")
     assert result.trace is not None
     assert [step.label for step in result.trace.steps] == ["go()"] * 50
@@ -164,10 +158,12 @@ def test_what_was_found_is_told_though_time_is_over(monkeypatch: pytest.MonkeyPa
     assert "the trace is as it was found: there was no time to make it simpler" in result.warnings
 
 
-def test_a_long_trace_takes_as_long_as_its_length_says() -> None:
-    started = time.process_time()
-    result = explore(Chain())
-    assert result.trace is not None
-    assert len(result.trace.steps) == 2_000
-    assert not result.is_rough
-    assert time.process_time() - started < PATIENCE
+def test_the_work_for_a_trace_is_linear_in_its_length() -> None:
+    def calls(length: int) -> int:
+        with cProfile.Profile() as profile:
+            result = explore(Chain(length=length))
+        assert len(result.trace.steps) == length
+        assert not result.is_rough
+        return sum(entry.callcount for entry in profile.getstats())
+
+    assert calls(400) < 5 * calls(100)

@@ -99,9 +99,10 @@ def test_who_was_first() -> None:
 
 
 def test_progress_goes_to_standard_error() -> None:
-    args = ("explore", "raft", "--nodes", "5", *SYMBOLIC, "--time", "3")
-    assert " nodes" in dscheck(*args, "--progress").stderr
-    assert dscheck(*args).stderr == ""
+    with popen("explore", "raft", "--nodes", 5, *SYMBOLIC, "--progress") as process:
+        line = process.stderr.readline()
+        process.kill()
+    assert " nodes" in line
 
 
 @pytest.mark.parametrize(

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import signal
-import threading
 from collections.abc import Callable
 from typing import Any
 
@@ -31,6 +29,7 @@ from dscheck.checker.search.symbolic import warmup
 from dscheck.checker.search.symbolic.explore import SymbolicSearch
 from dscheck.models.consensus.raft import Raft
 from engine.test_limits import resident
+from interrupting import ctrl_c_at_call, ctrl_c_trigger
 from rules.test_hidden_state import Global
 from symbolic.agreement import both
 
@@ -63,7 +62,7 @@ def check_partial(result: Result, stop: str) -> None:
 
 
 @WAYS
-@pytest.mark.parametrize("time", [0.01, 1.5])
+@pytest.mark.parametrize("time", [0.01, pytest.param(1.5, marks=pytest.mark.slow)])
 def test_time(layers: bool, time: float) -> None:
     check_partial(large(time=time, layers=layers), "time")
 
@@ -109,7 +108,7 @@ def test_time_while_footprints_are_compiled(layers: bool) -> None:
     assert result.actions.keys() >= {"send"}
 
 
-@pytest.mark.parametrize("seconds", [None, 3.0])
+@pytest.mark.parametrize("seconds", [None, 3600.0])
 def test_a_warm_up_has_one_time_for_all_it_does(
     seconds: float | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -145,7 +144,7 @@ def test_a_warm_up_has_one_time_for_all_it_does(
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="the system does not tell")
 @pytest.mark.parametrize("room", [1, 10_000_000])
 def test_memory(layers: bool, room: int) -> None:
-    check_partial(large(memory=resident() + room, layers=layers, time=120), "memory")
+    check_partial(large(memory=resident() + room, layers=layers), "memory")
 
 
 @pytest.mark.parametrize("states", [1, 10, 1_000])
@@ -260,16 +259,21 @@ def test_ctrl_c_while_python_learns(layers: bool, at: int, monkeypatch: pytest.M
 
 
 @WAYS
-@pytest.mark.parametrize("seconds", [0.01, 0.4, 2.0])
-def test_ctrl_c_at_any_time(layers: bool, seconds: float, monkeypatch: pytest.MonkeyPatch) -> None:
-    timer = threading.Timer(seconds, os.kill, (os.getpid(), signal.SIGINT))
+@pytest.mark.parametrize("call", [3, 300, 30_000])
+def test_ctrl_c_at_any_time(layers: bool, call: int, monkeypatch: pytest.MonkeyPatch) -> None:
     search = SymbolicSearch.run
 
     def run(*args: Any) -> Any:
-        timer.start()
-        return search(*args)
+        with ctrl_c_at_call(call + 3):  # the first calls only read the options
+            return search(*args)
 
     monkeypatch.setattr(SymbolicSearch, "run", run)
-    result = large(layers=layers, time=100)
-    timer.join()
+    check_partial(large(layers=layers), "interrupted")
+
+
+@WAYS
+@pytest.mark.slow
+def test_ctrl_c_while_the_engine_computes(layers: bool) -> None:
+    with ctrl_c_trigger() as press:
+        result = large(layers=layers, progress=press)
     check_partial(result, "interrupted")

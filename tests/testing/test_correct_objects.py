@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -23,7 +24,7 @@ from hypothesis import settings
 from dscheck import DscheckError
 from dscheck.checker.outcome import CheckFailed
 from dscheck.testing import example, linearizable, serializable
-from dscheck.testing.concurrency import points
+from dscheck.testing.concurrency import points, threads
 from testing.shared_objects import Cache, Connection
 
 FEW = settings(max_examples=8, derandomize=True, database=None)
@@ -246,11 +247,13 @@ class Stuck:
 
 def test_who_is_stuck_lets_go_of_what_others_need(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.testing.concurrency.threads.PATIENCE", 0.2)
-    began = time.monotonic()
-    with pytest.raises(DscheckError, match="or a lock from before the test"):
+    with (
+        patch.object(threads, "_stuck", side_effect=threads._stuck) as stuck,
+        pytest.raises(DscheckError, match="or a lock from before the test"),
+    ):
         linearizable(Stuck, settings=FEW)()
-    assert time.monotonic() - began < 5  # nobody looks for a smaller program that is stuck
-    assert HIDDEN[0].acquire(timeout=5)
+    assert stuck.call_count == 1, "a program that is stuck is not shrunk"
+    assert HIDDEN[0].acquire()
     HIDDEN[0].release()
 
 

@@ -183,10 +183,9 @@ class Waits:
         return self.simple.get()
 
 
-def test_nobody_waits_in_earnest() -> None:
-    began = time.monotonic()
+def test_sleeps_and_timeouts_take_no_real_time() -> None:
+    """Otherwise this would take an hour."""
     linearizable(Waits, settings=SOME, arguments={"item": st.integers(0, 1)})()
-    assert time.monotonic() - began < 3600
     assert type(threading.Lock()) is type(LOCK)
     assert time.sleep.__module__ == "time"
 
