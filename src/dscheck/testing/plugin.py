@@ -1,6 +1,7 @@
 """For pytest: pages with a drawing of whatever dscheck found to be wrong.
 
-pytest loads this wherever dscheck is installed, so it imports nothing that takes time.
+pytest loads this wherever dscheck is installed, so it imports nothing that takes time, and it works with
+old versions of pytest: `wrapper=True` would need pluggy 1.1.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Generator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -21,12 +23,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     """Write the page, and say where it is."""
-    report = yield
+    result = yield
     folder = item.config.getoption("dscheck_pages")
     outcome = getattr(call.excinfo.value, "outcome", None) if folder and call.excinfo else None
     if outcome is not None and hasattr(outcome, "to_html"):
@@ -34,5 +34,4 @@ def pytest_runtest_makereport(
         page = Path(folder) / f"{name}.html"
         page.parent.mkdir(parents=True, exist_ok=True)
         page.write_text(outcome.to_html(), "utf-8")
-        report.sections.append(("dscheck", f"drawn in {page}"))
-    return report
+        result.get_result().sections.append(("dscheck", f"drawn in {page}"))
