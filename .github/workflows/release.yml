@@ -1,6 +1,6 @@
-# Wheels for Python 3.11 and every later one, and the source distribution.  Each is installed and tried where it was
-# made; a tag that starts with v publishes them all, without a password: PyPI has to know this workflow as a trusted
-# publisher of dscheck.  Started by hand it only builds.
+# Builds wheels for Python 3.11 and later, and the source distribution, and installs and tries each of them.
+# A tag that starts with v publishes them if the tests pass; PyPI must list this workflow as a trusted publisher
+# of dscheck. Started by hand, it only tests and builds.
 name: release
 
 on:
@@ -12,6 +12,9 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
   build:
     strategy:
       fail-fast: false
@@ -44,7 +47,7 @@ jobs:
           path: dist
 
   publish:
-    needs: build
+    needs: [test, build]
     if: startsWith(github.ref, 'refs/tags/v')
     runs-on: ubuntu-24.04
     environment: pypi
