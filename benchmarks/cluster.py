@@ -103,7 +103,7 @@ def main() -> None:
     """Measure, and print it."""
     parser = argparse.ArgumentParser(description="Raft with one term, on workers that take turns or on Ray.")
     parser.add_argument("--workers", type=int, nargs="+", default=[2, 4, 100])
-    parser.add_argument("--ray", type=int, metavar="RUNS", help="start Ray, which listens on all interfaces")
+    parser.add_argument("--ray", type=int, metavar="RUNS", help="measure with `--cluster local`")
     parser.add_argument("--losses", type=int, default=1)
     parser.add_argument("--crashes", type=int, default=1)
     asked = parser.parse_args()

@@ -1,26 +1,26 @@
 #!/usr/bin/env bash
-# A Ray cluster of a head and so many more machines, each with one core, until standard input ends.
+# machines.sh PYTHON COUNT: a Ray cluster of a head and COUNT more nodes, one core each, until standard input ends.
 #
-# To be run as the first process of new namespaces.  Ray listens on every interface, but here nobody else can reach it, and the kernel
-# removes all that is made here, however it ends.
+# Run it only as the first process of the namespaces of isolation.py.  There each node has its own address on loopback, and
+# the kernel removes everything that is made here, however it ends.
 set -euo pipefail
+if [ $$ != 1 ] || [ "$(ip -oneline link | wc -l)" != 1 ]; then
+    echo "machines.sh needs new namespaces with loopback alone: see isolation.py" >&2
+    exit 2
+fi
 mount -t tmpfs none /run
-export RAY_USAGE_STATS_ENABLED=0 RAY_health_check_period_ms=1000 RAY_worker_niceness=0
-ray=("$1" -m ray.scripts.scripts start --object-store-memory 300000000)
+export HOME=/run RAY_TMPDIR=/run RAY_USAGE_STATS_ENABLED=0 RAY_health_check_period_ms=1000 RAY_worker_niceness=0
+echo '{}' >~/ray_bootstrap_config.yaml # without this file the head queries cloud metadata services
 
-ip link set lo up
-ip link add switch up type bridge
-ip link set switch address 02:00:00:00:00:01 # else it changes with its ports
-ip address add 10.0.0.100/24 dev switch
-"${ray[@]}" --head --node-ip-address 10.0.0.100 --num-cpus 1 --include-dashboard false >&2
+# `ray start` refuses to join a cluster with this variable, but its children need it: see checker/cluster/local.py.
+start="import os, ray.scripts.scripts as ray; os.environ['RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER'] = '0'; ray.main()"
+ray=("$1" -c "$start" start --num-cpus 1 --object-store-memory 300000000 --min-worker-port 0 --max-worker-port 0)
 
+"${ray[@]}" --head --node-ip-address 192.0.2.100 --include-dashboard false >&2
 for n in $(seq "$2"); do
-    ip netns add "machine$n"
-    ip link add "cable$n" up master switch type veth peer name eth0 netns "machine$n"
-    ip -n "machine$n" address add "10.0.0.$n/24" dev eth0
-    ip -n "machine$n" link set eth0 up
-    ip -n "machine$n" link set lo up
-    ip netns exec "machine$n" "${ray[@]}" --address 10.0.0.100:6379 --node-ip-address "10.0.0.$n" --num-cpus 1 >&2
+    # The processes of a node form a session, whose number is in /run/nodeN.
+    setsid --wait sh -c 'echo $$ >"$0"; exec "$@"' "/run/node$n" \
+        "${ray[@]}" --address 192.0.2.100:6379 --node-ip-address "192.0.2.$n" >&2
 done
 echo ready
 cat

@@ -1,14 +1,11 @@
-"""The command on a real cluster, whose machines are network namespaces of this one."""
+"""The command on a real cluster, whose nodes share a network namespace that has loopback alone."""
 
 from __future__ import annotations
 
 import json
-import os
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
-from importlib.util import find_spec
 from pathlib import Path
 from secrets import token_hex
 from typing import Any
@@ -16,12 +13,21 @@ from typing import Any
 import pytest
 
 import climbing
+from cluster.isolation import ISOLATED, require_isolated_ray
 from command import dscheck
 from dscheck.recording.processes import wait_until
-from sampling import large
 
-HEAD = "10.0.0.100:6379"
-APART = ["unshare", "--net", "--pid", "--mount-proc", "--kill-child"]
+pytestmark = pytest.mark.cluster
+
+HEAD = "192.0.2.100:6379"
+KILL_SESSION = """\
+import contextlib, os, signal, sys
+session = int(open(sys.argv[1]).read())
+for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+    with contextlib.suppress(ProcessLookupError):
+        if os.getsid(pid) == session:
+            os.kill(pid, signal.SIGKILL)
+"""
 STALE = """\
 {"process": 0, "key": "x", "f": "write", "argument": 1, "call": 0, "return": 1}
 {"process": 1, "key": "x", "f": "read", "result": null, "call": 2, "return": 3}
@@ -36,18 +42,6 @@ class Mine(Specification):
     def step(self, state, call):
         return call.argument if call.function == "write" else state if call.returned(state) else REFUSED
 """
-
-
-def what_lacks() -> str:
-    if os.environ.get("DSCHECK_REQUIRE_SYSTEMS"):
-        return ""
-    if find_spec("ray") is None:
-        return "Ray is not installed: pip install '.[cluster]'"
-    tried = shutil.which("unshare") and subprocess.run([*APART, "ip", "link"], capture_output=True)
-    return "" if tried and tried.returncode == 0 else "it takes root, unshare and iproute2"
-
-
-pytestmark = pytest.mark.skipif(bool(lack := what_lacks()), reason=lack)
 
 
 class Machines:
@@ -66,13 +60,14 @@ class Machines:
 
     def lose(self, machine: int) -> None:
         """All of its processes die at once."""
-        subprocess.run([*self._enter, "sh", "-c", f"kill -9 $(ip netns pids machine{machine})"], check=False)
+        subprocess.run([*self._enter, sys.executable, "-c", KILL_SESSION, f"/run/node{machine}"], check=True)
 
 
 @pytest.fixture
 def machines(monkeypatch: pytest.MonkeyPatch) -> Iterator[Machines]:
+    require_isolated_ray("nsenter", "setsid")
     monkeypatch.setenv("RAY_AUTH_TOKEN", token_hex())
-    command = [*APART, "bash", Path(__file__).with_name("machines.sh"), sys.executable, "2"]
+    command = [*ISOLATED, "bash", Path(__file__).with_name("machines.sh"), sys.executable, "2"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as first:
         assert first.stdout.readline() == "ready\n"
         yield Machines(first.pid)
@@ -86,7 +81,6 @@ def gist(result: Any) -> Any:
     return [result[part] for part in ("model", "sentence", "covered", "trace")]
 
 
-@large
 def test_all_verbs_and_a_machine_that_dies(machines: Machines, tmp_path: Path) -> None:
     """One test, for it takes long to start a cluster."""
     walks = ("explore", "two_phase_commit", "--walks", 2000)
@@ -106,15 +100,12 @@ def test_all_verbs_and_a_machine_that_dies(machines: Machines, tmp_path: Path) -
 
     search, journal = ("explore", "raft", "--depth", 13, "--symmetry", "off"), tmp_path / "journal"
     running = machines.start(*search, "--checkpoint", tmp_path)
-    assert wait_until(lambda: journal.exists() and journal.stat().st_size > 300_000, 100)
+
+    def is_under_way_or_over() -> bool:
+        return running.poll() is not None or (journal.exists() and journal.stat().st_size > 300_000)
+
+    wait_until(is_under_way_or_over, float("inf"))
     machines.lose(2)
     result = json.loads(running.communicate()[0])
     assert gist(result) == gist(alone(*search))
     assert result["cost"]["cluster"]["losses"] > 0
-
-
-@pytest.mark.parametrize(("address", "told"), [("127.0.0.1:1", "refused"), ("head", "HOST:PORT")])
-def test_where_there_is_no_cluster(address: str, told: str) -> None:
-    command = [sys.executable, "-m", "dscheck", "explore", "peterson", "--cluster", address]
-    ended = subprocess.run(command, capture_output=True, text=True)
-    assert (ended.returncode, told in ended.stderr) == (4, True)

@@ -1,4 +1,4 @@
-"""Work on other machines: what dscheck asks of a `cluster`, and how it is done `on_ray`."""
+"""Work on other machines: what dscheck asks of a `cluster`, how it is done `on_ray`, and a `local` head."""
 
 from __future__ import annotations
 

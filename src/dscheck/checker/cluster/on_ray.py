@@ -19,6 +19,7 @@ import ray
 from ray.exceptions import RayError, RayTaskError
 
 from dscheck._engine import WorkerLost
+from dscheck.checker.cluster import local
 from dscheck.checker.cluster.cluster import Actor, Cluster, ClusterError, Future, R, T
 from dscheck.checker.importing import modules_beside
 from dscheck.checker.version import version
@@ -53,14 +54,19 @@ def connect(address: str) -> Iterator[Cluster]:
 
 
 def _join(address: str) -> None:
-    os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
+    if address == "auto" and os.environ.get("RAY_ADDRESS") == "local":  # Ray would start an unconfined head
+        raise ClusterError("RAY_ADDRESS=local names no running cluster: unset it, or use --cluster local")
+    options = {"logging_level": logging.CRITICAL, "log_to_driver": False, "include_dashboard": False}
     ray._private.worker._worker_logs_enabled = False  # else it tells of deaths on stdout, amid a result
     ending = signal.getsignal(signal.SIGTERM)
     try:
         if address not in ("auto", "local"):
             _knock(address)
         with warnings.catch_warnings(action="ignore"):  # about what dscheck does not use
-            ray.init(address, logging_level=logging.CRITICAL, log_to_driver=False, include_dashboard=False)
+            if address == "local":
+                local.start(**options)
+            else:
+                ray.init(address, **options)
     except (RayError, RuntimeError) as error:  # about tokens and versions; Ray says what to do
         raise ClusterError(
             f"the cluster {address} cannot be joined: {' '.join(str(error).split())}"
