@@ -8,6 +8,7 @@ import re
 import subprocess
 import sys
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -137,7 +138,7 @@ def test_who_is_missing_is_said(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("PATH", str(tmp_path))
     peers = [Spin(tmp_path), Stateright(), Tlc(tmp_path, None)]
     held = suite.visit(spaces.two_phase_commit(3), peers)
-    assert [one.name for one in held.contestants] == [suite.ONE, suite.TWO, suite.REFINING]
+    assert [one.name for one in held.contestants] == [suite.ONE, suite.TWO, suite.REFINING, suite.ALIKE]
     assert held.absent == [
         "SPIN takes no part: no spin and no cc on the PATH",
         "Stateright takes no part: no cargo on the PATH",
@@ -246,6 +247,43 @@ def test_different_work_is_not_compared() -> None:
         hold(Contest("race", "", [says("us", 287)], states=288), 1, quiet)
 
 
+@pytest.mark.slow
+def test_only_the_symmetry_row_visits_fewer_states() -> None:
+    """Seven resource managers have more states than dscheck's default visits before it turns symmetry on."""
+    from benchmarks.explore import contest, report, spaces, suite
+
+    held = suite.visit(spaces.two_phase_commit(7), [])
+    held = replace(
+        held, contestants=[one for one in held.contestants if one.name in (suite.ONE, suite.ALIKE)]
+    )
+    plain, reduced = standings = contest.hold(held, 1, quiet)
+    assert plain.facts.visited == plain.facts.states == reduced.facts.states == 296_448
+    assert reduced.facts.visited < 10_000
+    printed = list(report.lines(report.machine([]), 1, [report.Outcome(held, standings)]))
+    assert [line for line in printed if "reduced:" in line] == [
+        f"  reduced: {suite.ALIKE} visited {reduced.facts.visited:,} of these states"
+    ]
+
+
+def test_an_undeclared_reduction_fails_the_run() -> None:
+    from benchmarks.explore import contest, spaces, suite
+    from benchmarks.process import BenchmarkError
+
+    held = suite.visit(spaces.two_phase_commit(3), [])
+    undeclared = [replace(one, reduces=False) for one in held.contestants if one.name == suite.ALIKE]
+    with pytest.raises(BenchmarkError, match=r"reports 288 states but visited \d\d: a reduction is on"):
+        contest.hold(replace(held, contestants=undeclared), 1, quiet)
+
+
+def test_figures_from_other_runs_are_labelled() -> None:
+    from benchmarks.verify.jobs import JOBS
+
+    labels = [(name, label) for job in JOBS for name, label in job.references().items()]
+    assert all("another history" in label for _, label in labels)
+    assert {name for name, label in labels if "published" in label} == {"Chronos"}
+    assert ("Elle", "12 s (our earlier run; another history)") in labels
+
+
 def test_targets_are_about_what_the_suite_measures() -> None:
     from benchmarks.explore.suite import DEEPEST, DEEPEST_OF_FIVE, LARGEST
     from benchmarks.explore.targets import TARGETS
@@ -292,7 +330,7 @@ def test_a_missed_target_is_said() -> None:
         megabytes=10.0,
         seconds=1.0,
         limit_megabytes=None,
-        others={"them": "9 s (published)"},
+        others={"them": "9 s"},
         load=0.5,
     )
     about = {"dscheck": "1", "python": "3", "cores": 2, "system": "x", "peer": "none", "runs": 3}

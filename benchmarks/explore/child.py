@@ -10,9 +10,12 @@ import sys
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
-from typing import Any, TypedDict
+from typing import TYPE_CHECKING, Any, TypedDict
 
 from benchmarks.explore.contest import Contestant, Facts
+
+if TYPE_CHECKING:
+    from dscheck import Result
 
 
 class Job(TypedDict):
@@ -22,7 +25,7 @@ class Job(TypedDict):
     """Module and class: "raft:Raft" in the catalogue, or "benchmarks.explore.models.small_raft:SmallRaft"."""
     params: dict[str, int]
     options: dict[str, Any]
-    """Further arguments of `dscheck.explore`."""
+    """Further arguments of `dscheck.explore`; symmetry is off unless they turn it on."""
 
 
 def contestant(name: str, job: Job, uncounted: int = 0, states: int | None = None) -> Contestant:
@@ -34,10 +37,16 @@ def contestant(name: str, job: Job, uncounted: int = 0, states: int | None = Non
     def read(printed: str) -> Facts:
         facts = Facts(**json.loads(printed))
         transitions = None if facts.transitions is None else facts.transitions - uncounted
-        return replace(facts, states=facts.states - uncounted, transitions=transitions)
+        visited = None if facts.visited is None else facts.visited - uncounted
+        return replace(facts, states=facts.states - uncounted, transitions=transitions, visited=visited)
 
     command = [sys.executable, "-m", "benchmarks.explore.child", json.dumps(job)]
-    return Contestant(name, command, read, states)
+    return Contestant(name, command, read, states, reduces=job["options"].get("symmetry") == "on")
+
+
+def visited(result: Result) -> int:
+    """The number of states that a search visited; `result.states` includes those that symmetry skipped."""
+    return result.states if result.symmetry is None else result.symmetry.visited
 
 
 def _search(job: Job) -> dict[str, int | None]:
@@ -48,11 +57,12 @@ def _search(job: Job) -> dict[str, int | None]:
     module = import_module(place) if "." in place else models.module(place)
     model = getattr(module, name)(**job["params"])
     before = _resident()
-    result = explore(model, **job["options"])
+    result = explore(model, **{"symmetry": "off", **job["options"]})
     if result.verdict is not Verdict.HOLDS:
         sys.exit(f"this benchmark is not what it was: {result.sentence()}")
     return {
         "states": result.states,
+        "visited": visited(result),
         "transitions": result.transitions,
         "before": before,
         "python_calls": result.python_calls,

@@ -20,6 +20,8 @@ class Facts:
     python_calls: int | None = None
     peak: int | None = None
     """Bytes that were resident at most, where it knows better than process.Cost."""
+    visited: int | None = None
+    """States that were really visited; None where `states` counts only those."""
 
 
 @dataclass(frozen=True)
@@ -31,6 +33,8 @@ class Contestant:
     read: Callable[[str], Facts]
     states: int | None = None
     """How many it must find, where contestants do not all find the same number."""
+    reduces: bool = False
+    """Whether it may visit fewer states than it reports.  Its name must say so."""
 
 
 @dataclass(frozen=True)
@@ -130,7 +134,13 @@ def hold(contest: Contest, rounds: int, say: Say) -> list[Standing]:
         for contestant in contest.contestants:
             say(f"{contest.name}: {contestant.name}, run {at + 1} of {rounds}")
             printed, cost = measure(contestant.command)
-            done[contestant.name].append(Run(contestant.read(printed), cost))
+            facts = contestant.read(printed)
+            if not contestant.reduces and facts.visited not in (None, facts.states):
+                raise BenchmarkError(
+                    f"{contest.name}: {contestant.name} reports {facts.states:,} states "
+                    f"but visited {facts.visited:,}: a reduction is on"
+                )
+            done[contestant.name].append(Run(facts, cost))
         _agree(contest, done)
     return [Standing(name, runs) for name, runs in done.items()]
 

@@ -50,6 +50,9 @@ def lines(about: Mapping[str, Any], runs: int, outcomes: Sequence[Outcome]) -> I
         yield f"{outcome.contest.name}: {outcome.contest.job}"
         first = outcome.standings[0]
         yield from (_row(_cells(standing, first)) for standing in outcome.standings)
+        for standing in outcome.standings:
+            if standing.facts.visited not in (None, standing.facts.states):
+                yield f"  reduced: {standing.name} visited {standing.facts.visited:,} of these states"
         if outcome.contest.unequal:
             yield f"  not equal: {outcome.contest.unequal}"
         yield from (f"  {who}" for who in outcome.contest.absent)

@@ -21,7 +21,7 @@ DEEPEST_OF_FIVE: Final = 15
 
 ONE: Final = "dscheck, 1 worker"
 TWO: Final = "dscheck, 2 workers"
-ALIKE: Final = "dscheck, 1 worker, with exchanges"
+ALIKE: Final = "dscheck, 1 worker, with symmetry"
 REFINING: Final = "dscheck, 1 worker, with the refinement"
 COMMAND: Final = "dscheck explore"
 
@@ -75,11 +75,11 @@ def visit(space: spaces.Space, peers: Sequence[Peer]) -> Contest:
 
 
 def _ours(space: spaces.Space) -> Iterator[Contestant]:
-    def search(name: str, workers: int, *more: str) -> Contestant:
-        options = space.ours["options"]
+    def search(name: str, workers: int, *more: str, symmetry: str = "off") -> Contestant:
+        properties = [*space.ours["options"]["properties"], *more]
         job: Job = {
             **space.ours,
-            "options": {"workers": workers, "properties": [*options["properties"], *more]},
+            "options": {"workers": workers, "properties": properties, "symmetry": symmetry},
         }
         return contestant(name, job, space.uncounted, space.our_states)
 
@@ -87,6 +87,7 @@ def _ours(space: spaces.Space) -> Iterator[Contestant]:
     yield search(TWO, 2)
     if space.name.startswith("two_phase_commit"):
         yield search(REFINING, 1, "transaction_commit")
+        yield search(ALIKE, 1, symmetry="on")
 
 
 def raft(name: str, depth: int, *, nodes: int, terms: int) -> Contest:

@@ -50,7 +50,7 @@ def _speed_up(standings: Standings) -> float:
     return standings[ONE].wall / standings[TWO].wall
 
 
-def _gain_by_exchanges(standings: Standings) -> float:
+def _gain_by_symmetry(standings: Standings) -> float:
     return standings[ONE].cpu / standings[ALIKE].cpu
 
 
@@ -63,8 +63,8 @@ TARGETS: Final = (
     Target(_TWO_PHASE, "memory for each state", 16, lambda s: s[ONE].bytes_per_state, "{:.1f} B"),
     Target(_RAFT, "distinct states per CPU-second", 1e6, lambda s: s[ONE].pace, "{:,.0f}", at_least=True),
     Target(_RAFT, "speed-up by a second worker", 1.7, _speed_up, "{:.2f}", at_least=True),
-    Target(_RAFT, "speed-up by exchanges", 2, _gain_by_exchanges, "{:.1f}", at_least=True),
-    Target(_RAFT_OF_FIVE, "speed-up by exchanges", 10, _gain_by_exchanges, "{:.1f}", at_least=True),
+    Target(_RAFT, "speed-up by symmetry", 2, _gain_by_symmetry, "{:.1f}", at_least=True),
+    Target(_RAFT_OF_FIVE, "speed-up by symmetry", 10, _gain_by_symmetry, "{:.1f}", at_least=True),
     Target(_RAFT, "Python calls", 5000, lambda s: s[ONE].facts.python_calls, "{:,.0f}"),
     Target("tiny", "time to the verdict", 0.4, lambda s: s[COMMAND].wall, "{:.2f} s"),
     Target("tiny", "peak memory", 80, lambda s: s[COMMAND].peak / 1e6, "{:.0f} MB"),

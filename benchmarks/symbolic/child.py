@@ -13,17 +13,20 @@ if TYPE_CHECKING:
 
 
 def _search(model: Model, job: dict[str, Any]) -> dict[str, Any]:
-    """The search as a user has it, audit included."""
+    """The search as a user has it, audit included, but without symmetry."""
+    from benchmarks.explore.child import visited
     from dscheck import Verdict, explore
 
     options = {key: job[key] for key in ("engine", "layers", "workers", "properties") if key in job}
     if options.get("properties") == "always":
         options["properties"] = [declared.name for declared in model.declared("always")]
     started = process_time()
-    result = explore(model, time=job["limit"], **options)
+    result = explore(model, time=job["limit"], symmetry="off", **options)
     cpu = process_time() - started
     if result.verdict not in (Verdict.HOLDS, Verdict.UNDECIDED):
         sys.exit(f"this benchmark is not what it was: {result.sentence()}")
+    if visited(result) != result.states:
+        sys.exit(f"{result.states:,} states were reported but {visited(result):,} visited: a reduction is on")
     return {
         "states": result.states,
         "cpu": cpu,

@@ -37,7 +37,7 @@ def _arguments() -> argparse.Namespace:
 
 def _run(job: Job, runs: int, program: Path | None, folder: Path) -> report.Figure:
     """One job, its runs in turn with the peer's."""
-    others = {name: f"{seconds:g} s (published)" for name, seconds in job.others.items()}
+    others = job.references()
     file = folder / f"{job.name}.rows"
     if program is not None and job.porcupine:
         peers.export(job.name, file)

@@ -1,4 +1,4 @@
-"""What is judged, what it may cost, and what others were measured or published to need."""
+"""What is judged, what it may cost, and reference figures of other tools."""
 
 from __future__ import annotations
 
@@ -30,9 +30,20 @@ class Job:
     megabytes: float | None = None
     """The memory that it may take, over what was resident before."""
     others: Mapping[str, float] = field(default_factory=dict)
-    """Published or earlier measured seconds of other tools; see ../README.md for the sources."""
+    """Seconds of other tools, from another run on another history; see ../README.md for the sources."""
     porcupine: bool = False
     """Whether Porcupine takes part."""
+
+    def references(self) -> dict[str, str]:
+        """The figures of `others`, each labelled with its origin."""
+        return {
+            name: f"{seconds:g} s ({_PUBLISHED.get(name, 'our earlier run')}; another history)"
+            for name, seconds in self.others.items()
+        }
+
+
+_PUBLISHED: Final = {"Chronos": "published in its README"}
+"""Tools whose figure we did not measure."""
 
 
 def _objects(history: History) -> tuple[History, Check]:
