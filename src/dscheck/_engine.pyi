@@ -235,7 +235,7 @@ class Search:
         disk: str | PathLike[str] | None = None,
         recent: int | None = None,
         crew: Crew | None = None,
-        progress: Callable[[dict[str, int]], None] | None = None,
+        progress: Callable[[dict[str, Any]], None] | None = None,
         pause: float = 0.2,
     ) -> Report:
         """Judge and expand states level by level; a fresh search may call this once.
@@ -246,6 +246,7 @@ class Search:
             disk: a folder for states that do not fit into memory; nothing stays there.
             recent: some go there when there are more in memory, whether they fit or not.
             crew: who expands and owns the states instead; then a copy of all lies in `disk`.
+            progress: called with counts; once, with only `journal_error`, if the journal cannot be written.
 
         Raises:
             ModelChanged: the journal is about another model.

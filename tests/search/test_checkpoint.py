@@ -205,6 +205,29 @@ def test_a_full_disk_ends_the_checkpoint_and_not_the_search(tmp_path: Path) -> N
     assert any("lacks what came last" in warning for warning in found.warnings)
 
 
+def test_a_full_disk_is_reported_while_the_search_runs(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    warnings_seen = []
+
+    class Counts(Model):
+        total: int = var(0)
+
+        @action
+        def count(self) -> None:
+            warnings_seen.append(len(caplog.records))
+            require(self.total < 200)
+            self.total = self.total * 1 + 1
+
+    known = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (2_000, known[1]))
+    try:
+        found = explore(Counts(), checkpoint=tmp_path, every=0, audit="none")
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, known)
+    assert found.states == 201
+    assert (warnings_seen[0], warnings_seen[100], warnings_seen[-1]) == (0, 1, 1)
+    assert f"cannot write the checkpoint in {tmp_path}: File too large" in caplog.text
+
+
 def test_too_little_time_to_go_over_what_was_covered(tmp_path: Path) -> None:
     class Slow(Model):
         total: int = var(0)

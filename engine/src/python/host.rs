@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use pyo3::exceptions::{PyException, PyKeyboardInterrupt, PyRuntimeError};
 use pyo3::prelude::*;
-use pyo3::types::PyDict;
+use pyo3::types::{IntoPyDict, PyDict};
 
 use crate::expand::Miss;
 use crate::search::{Changed, Halt, Host, Progress, Stop, Which};
@@ -73,6 +73,14 @@ impl Host for Python_<'_> {
             ];
             let filled = entries.iter().try_for_each(|(name, number)| numbers.set_item(name, number));
             filled.and_then(|()| callback.call1(py, (numbers,))).map(drop).map_err(|error| halt(py, error))
+        })
+    }
+
+    fn journal_failed(&self, error: &str) -> Result<(), Halt> {
+        let Some(callback) = &self.progress else { return Ok(()) };
+        Python::attach(|py| {
+            let event = [("journal_error", error)].into_py_dict(py);
+            event.and_then(|event| callback.call1(py, (event,))).map(drop).map_err(|error| halt(py, error))
         })
     }
 }

@@ -52,6 +52,10 @@ pub trait Host: Sync {
     fn operate(&self, which: Which, gaps: Vec<(u32, u32)>) -> Result<(), Halt>;
     /// Called now and then on the calling thread: signals and progress.
     fn pulse(&self, progress: &Progress) -> Result<(), Halt>;
+    /// Called once, at the first pulse after a write to the journal failed.
+    fn journal_failed(&self, _error: &str) -> Result<(), Halt> {
+        Ok(())
+    }
 }
 
 /// How often the outside world is heard.
@@ -73,6 +77,8 @@ pub struct Session<'h> {
     pub journal: Option<Journal>,
     /// Why there is none any more.
     pub lost_journal: Option<io::Error>,
+    /// The text of that error, until the host has been notified.
+    unreported: Option<String>,
     expanders: Vec<Expander>,
     last_pulse: Instant,
 }
@@ -94,6 +100,7 @@ impl<'h> Session<'h> {
             progress: Progress::default(),
             journal: None,
             lost_journal: None,
+            unreported: None,
             expanders: (0..workers.max(1)).map(|_| Expander::default()).collect(),
             last_pulse: Instant::now(),
         };
@@ -229,6 +236,7 @@ impl<'h> Session<'h> {
     pub fn write_down(&mut self, write: impl FnOnce(&mut Journal, &mut Space) -> io::Result<()>) {
         if let Some(journal) = &mut self.journal {
             if let Err(error) = write(journal, &mut self.space) {
+                self.unreported = Some(error.to_string());
                 (self.journal, self.lost_journal) = (None, Some(error));
             }
         }
@@ -280,6 +288,9 @@ impl<'h> Session<'h> {
 
     /// Signals, progress and limits, now and then.
     pub fn pulse(&mut self) -> Result<(), Halt> {
+        if let Some(error) = self.unreported.take() {
+            self.host.journal_failed(&error)?;
+        }
         let mut pulse = Pulse { host: self.host, limits: &self.limits, last: self.last_pulse };
         let outcome = pulse.check(&self.progress);
         self.last_pulse = pulse.last;

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final
@@ -11,6 +11,7 @@ from typing import IO, TYPE_CHECKING, Any, Final
 from dscheck._engine import ModelChanged
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.files import whole
+from dscheck.checker.line import visible
 from dscheck.checker.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
 from dscheck.checker.version import version
 
@@ -91,6 +92,26 @@ class Checkpoint:
         self._journal.unlink(missing_ok=True)
         self._about["exchanges"] = reduction.decided
         self._save()
+
+    def reporting(
+        self, progress: Callable[[dict[str, Any]], None] | None
+    ) -> Callable[[dict[str, Any]], None]:
+        """Wrap a progress callback for the engine, so that a failed write is logged at once."""
+
+        def report(event: dict[str, Any]) -> None:
+            if "journal_error" in event:
+                import logging  # rarely needed; without a configured handler it prints to stderr
+
+                logging.getLogger("dscheck").warning(
+                    "warning: cannot write the checkpoint in %s: %s. The search continues, but its progress "
+                    "is no longer saved; to save it, stop the search, free some space and resume",
+                    visible(str(self.folder)),
+                    event["journal_error"],
+                )
+            elif progress is not None:
+                progress(event)
+
+        return report
 
     @property
     def journal(self) -> dict[str, Any]:

@@ -258,7 +258,7 @@ class _Exploration:
                 memory=request.memory,
                 deadlock=request.deadlock,
                 crew=None if self._reduction.patience else self._crew,  # so few states need no others
-                progress=progress,
+                progress=self._checkpoint.reporting(progress) if self._checkpoint else progress,
                 **places,
             )
 
