@@ -42,7 +42,7 @@ LAYERS = [
         *("dscheck.checker.errors", "dscheck.checker.verdict", "dscheck.checker.version"),
         *("dscheck.checker.line", "dscheck.checker.amounts", "dscheck.checker.pictures"),
         *("dscheck.checker.files", "dscheck.checker.importing", "dscheck.checker.outcome"),
-        *("dscheck.checker.spelling", "dscheck.checker.stored"),
+        *("dscheck.checker.spelling", "dscheck.checker.stored", "dscheck.checker.aliases"),
     ],
     ["dscheck.checker.specifications"],
     ["dscheck.checker.notation"],

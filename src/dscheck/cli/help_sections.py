@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from copy import copy
 from typing import Any
 
 import click
@@ -11,11 +12,21 @@ from dscheck.checker.line import visible_lines
 
 
 class Option(click.Option):
-    """An option under a heading of its own in the help."""
+    """An option under a heading of its own in the help.
 
-    def __init__(self, *args: Any, section: str, **attributes: Any) -> None:
+    Its `aliases`, such as `--old` or `--old/--no-old`, are accepted too, but not shown.
+    """
+
+    def __init__(self, *args: Any, section: str, aliases: Sequence[str] = (), **attributes: Any) -> None:
         super().__init__(*args, **attributes)
-        self.section = section
+        self.section, self.aliases = section, aliases
+
+    def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
+        spelled = copy(self) if self.aliases else self
+        pairs = [alias.partition("/") for alias in self.aliases]
+        spelled.opts = [*self.opts, *(on for on, _, _ in pairs)]
+        spelled.secondary_opts = [*self.secondary_opts, *(off for _, _, off in pairs if off)]
+        click.Option.add_to_parser(spelled, parser, ctx)
 
 
 class SectionedCommand(click.Command):

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
+from dscheck.checker import aliases
 from dscheck.checker.verdict import Verdict
 
 
@@ -66,6 +67,7 @@ class Anomaly:
     """Whether there are surely more, which nobody counted: cycles may be too many for that."""
 
 
+@aliases.attributes({"promise": "level"})
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Judgement:
     """What was found out about one level."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck.checker import aliases
 from dscheck.checker.consistency import terminal
 from dscheck.checker.consistency.judgement import Judgement, not_judged
 from dscheck.checker.consistency.levels import implied, resolve
@@ -77,6 +78,7 @@ class Verification(Outcome):
         names = (judged.level for judged in self.of(Verdict.UNDECIDED))
         return [name for name in names if name not in terminal.MEASURES]
 
+    @aliases.keywords({"promise": "level"})
     def judgement(self, level: str) -> Judgement:
         """What was found out about one level.  Raises KeyError for one that was not judged."""
         for judged in self.judgements:

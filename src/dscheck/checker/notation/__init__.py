@@ -10,6 +10,7 @@
 #   behaviour.py   every action, handler and property, with what its parameters range over (quantifiers.py)
 #   values.py      which values there may be, when two are the same, and in which order they come
 
+from dscheck.checker import aliases
 from dscheck.checker.notation.actions import action, choose, receive, require
 from dscheck.checker.notation.counters import Counter, counter
 from dscheck.checker.notation.messages import Message
@@ -79,3 +80,5 @@ __all__ = [
     "var",
     "volatile",
 ]
+
+aliases.modules({f"{__name__}.counted": f"{__name__}.pinned"})

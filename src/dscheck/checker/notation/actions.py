@@ -21,10 +21,10 @@ and again, False if it never has to."""
 
 
 @overload
-def action(function: Step, /) -> Step: ...
+def action(function: Step) -> Step: ...
 @overload
 def action(*, fair: Fair) -> Callable[[Step], Step]: ...
-def action(function: Any = None, /, *, fair: Fair = True) -> Any:
+def action(function: Any = None, *, fair: Fair = True) -> Any:
     """A step that may happen at any time; its annotated parameters mean "for some".
 
     `fair` matters to properties about what happens in the end: see `Fair`.
@@ -33,10 +33,10 @@ def action(function: Any = None, /, *, fair: Fair = True) -> Any:
 
 
 @overload
-def receive(function: Step, /) -> Step: ...
+def receive(function: Step) -> Step: ...
 @overload
 def receive(*, fair: Fair) -> Callable[[Step], Step]: ...
-def receive(function: Any = None, /, *, fair: Fair = True) -> Any:
+def receive(function: Any = None, *, fair: Fair = True) -> Any:
     """What a node does on a message: ``def on_vote(self, s: Server, m: Vote)``; `fair` as for `action`."""
     return _step(function, "receive", fair)
 

@@ -147,11 +147,13 @@ class Model:
         """Whether `some` are more than half as many as the nodes of a class."""
         return 2 * len(some) > len(self.all(kind))
 
-    def in_flight(self, kind: type[Msg], /, **wanted: Hashable) -> Set[Msg]:
+    def in_flight(self, kind: type[Msg] | None = None, /, **wanted: Hashable) -> Set[Msg]:
         """The messages of a class in the network: ask whether one is there, count them, or list them.
 
         Fields select some of them: ``self.in_flight(Vote, dst=s, term=2)``.
         """
+        if kind is None:  # `kind=Vote` names the class; after a class it selects by a field of that name
+            kind = cast("type[Msg]", wanted.pop("kind", None))
         if not (isinstance(kind, type) and issubclass(kind, Message)):
             raise ModelError(
                 f"in_flight({kind!r}): {kind!r} is not a class of messages; write in_flight(Vote), say"

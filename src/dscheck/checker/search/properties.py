@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import AIDS, ENDINGS, SAFETY, WATCHED
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.system import System
+
+EMPTY_RANGE: Final = "its parameters range over nothing"
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +59,7 @@ def _why_vacuous(system: System, judged: JudgedProperty) -> str:
     if judged.kind == "sometimes":  # one that is not reached is told anyway
         return ""
     if not trees:
-        return "its parameters range over nothing"
+        return EMPTY_RANGE
     if judged.kind in WATCHED:
         monitors = (watch.monitor for watch in system.encoding.watched if watch.declared.name == judged.name)
         return "" if any(len(monitor.values) > 1 for monitor in monitors) else "no operation was recorded"

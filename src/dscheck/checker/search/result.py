@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker import aliases
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.line import Line
 from dscheck.checker.search import terminal
@@ -13,7 +14,7 @@ from dscheck.checker.search.coverage import Coverage, Goal
 from dscheck.checker.search.crew import Shared
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.outcome import ModelOutcome
-from dscheck.checker.search.properties import JudgedProperty
+from dscheck.checker.search.properties import EMPTY_RANGE, JudgedProperty
 from dscheck.checker.search.reduction import Reduced
 from dscheck.checker.search.request import Request
 from dscheck.checker.stored import RESULT
@@ -25,6 +26,7 @@ SCHEMA: Final = RESULT.schema
 """The version of what `Result.to_json` gives; a change that would mislead old readers gets a new number."""
 
 
+@aliases.attributes({"promises": "properties"})
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Result(ModelOutcome):
     """The outcome of `explore`.  It keeps the stored states, for `to_networkx`, as long as it lives."""
@@ -113,6 +115,11 @@ class Result(ModelOutcome):
     def unreached(self) -> tuple[str, ...]:
         """Goals that no state reached."""
         return tuple(goal.name for goal in self.goals if not goal.reached)
+
+    @property
+    def empty(self) -> tuple[str, ...]:
+        """The names of the `vacuous` properties whose parameters range over nothing."""
+        return tuple(name for name, reason in self.vacuous if reason == EMPTY_RANGE)
 
     @property
     def warnings(self) -> tuple[str, ...]:

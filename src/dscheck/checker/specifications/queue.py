@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
-from typing import Any
+from collections.abc import Callable, Hashable, Iterable
+from functools import wraps
+from typing import Any, TypeVar, cast
 
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.specifications.collection import Collection
@@ -75,6 +76,19 @@ class TotalQueue(UnorderedQueue):
     name = "total-queue"
 
 
+_Init = TypeVar("_Init", bound=Callable[..., None])
+
+
+def _order_may_come_first(init: _Init) -> _Init:
+    """Keep `PriorityQueue(False)` working: `largest_first` was once the only argument."""
+
+    @wraps(init)
+    def either(self: Any, *args: Any, **named: Any) -> None:
+        init(self, *((None, *args) if len(args) == 1 and isinstance(args[0], bool) else args), **named)
+
+    return cast(_Init, either)
+
+
 class PriorityQueue(Collection):
     """Out comes the greatest element first; the least with `largest_first=False`.  `insert` adds its
     argument, and what it returns says nothing; `poll` removes the first element and returns it, `peek` only
@@ -84,6 +98,7 @@ class PriorityQueue(Collection):
     functions = ("insert", "poll", "peek")
     ordered = False
 
+    @_order_may_come_first
     def __init__(self, initial: Iterable[Any] | None = None, largest_first: bool = True) -> None:
         super().__init__(initial)
         self.largest_first = largest_first

@@ -6,8 +6,10 @@ from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
 from decimal import Decimal
 from fractions import Fraction
+from types import FunctionType
 from typing import Any, ClassVar, Final
 
+from dscheck.checker import aliases
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.specifications.equality import same
 
@@ -147,6 +149,10 @@ class Specification:
     beginning: Any = None
     """What was there at the beginning, as histories say it with `initial`; None: nothing."""
 
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        _accept_both_names(cls)
+
     def initial(self) -> Hashable:
         """The state before the first operation."""
         raise NotImplementedError
@@ -184,3 +190,19 @@ class Specification:
     def describe(self, state: Any) -> str:
         """A state as people want to read it."""
         return repr(state)
+
+
+def _accept_both_names(cls: type) -> None:
+    """Let the methods of a class take `call=` and the former `asked=`, whichever they were written with."""
+    for name in ("step", "fault", "is_pure", "is_blind"):
+        method = vars(cls).get(name)
+        if isinstance(method, FunctionType):
+            code = method.__code__
+            own = {"call", "asked"}.intersection(code.co_varnames[: code.co_argcount])
+            if len(own) == 1:
+                renamed = {"asked": "call"} if "call" in own else {"call": "asked"}
+                setattr(cls, name, aliases.keywords(renamed)(method))
+
+
+_accept_both_names(Specification)
+aliases.names(__name__, {"Asked": "Call"})

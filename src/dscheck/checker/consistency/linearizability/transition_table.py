@@ -12,6 +12,7 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck._engine import Steps
+from dscheck.checker import aliases
 from dscheck.checker.amounts import shortened
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS
@@ -52,6 +53,8 @@ class TransitionTable:
 
     def __init__(self, specification: Specification) -> None:
         self.specification = specification
+        names = ("initial", "step", "fault", "is_pure", "is_blind", "describe")
+        self._methods = {name: aliases.direct(getattr(specification, name)) for name in names}
         self.steps = Steps(self._answer)
         self._is_ours = type(specification) in SPECIFICATIONS.values()
         """Whether it keeps its word for certain."""
@@ -214,7 +217,7 @@ class TransitionTable:
     def _run(self, method: str, *args: Any) -> Any:
         """What a method of the specification gives; what it raises, SystemExit included, says where."""
         try:
-            return getattr(self.specification, method)(*args)
+            return self._methods[method](*args)
         except (DscheckError, KeyboardInterrupt):
             raise
         except BaseException as error:

@@ -1,0 +1,83 @@
+"""Former names that keep working after a rename: attributes, keyword arguments, module-level names, modules.
+
+Every mapping goes from the former name to the current one.  Aliases never warn, so that code that runs with
+`-W error` keeps working.  Former command-line flags are the `aliases` of `cli.help_sections.Option`.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from functools import wraps
+from importlib import import_module
+from types import MethodType
+from typing import Any, TypeVar, cast
+
+_Class = TypeVar("_Class", bound=type)
+_Function = TypeVar("_Function", bound=Callable[..., Any])
+
+
+class _Attribute:
+    """A descriptor that forwards to another attribute."""
+
+    def __init__(self, current_name: str) -> None:
+        self.current_name = current_name
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        return (
+            getattr(owner, self.current_name, self)
+            if instance is None
+            else getattr(instance, self.current_name)
+        )
+
+    def __set__(self, instance: object, value: object) -> None:
+        setattr(instance, self.current_name, value)
+
+
+def attributes(renamed: Mapping[str, str]) -> Callable[[_Class], _Class]:
+    """A class decorator that keeps former names of fields, properties and methods."""
+
+    def decorate(cls: _Class) -> _Class:
+        for former, current in renamed.items():
+            setattr(cls, former, _Attribute(current))
+        return cls
+
+    return decorate
+
+
+def keywords(renamed: Mapping[str, str]) -> Callable[[_Function], _Function]:
+    """A decorator that keeps former names of keyword arguments.  Hot loops bypass it with `direct`."""
+
+    def decorate(function: _Function) -> _Function:
+        @wraps(function)
+        def with_aliases(*args: Any, **named: Any) -> Any:
+            for former in renamed.keys() & named.keys() if named else ():
+                if renamed[former] in named:
+                    raise TypeError(
+                        f"{function.__name__}() got both {renamed[former]} and its alias {former}"
+                    )
+                named[renamed[former]] = named.pop(former)
+            return function(*args, **named)
+
+        vars(with_aliases)["keyword_aliases"] = renamed
+        return cast(_Function, with_aliases)
+
+    return decorate
+
+
+def direct(method: Callable[..., Any]) -> Callable[..., Any]:
+    """A bound method without the wrapper that `keywords` added, if there is one."""
+    if isinstance(method, MethodType) and getattr(method, "__globals__", None) is globals():
+        return MethodType(vars(method.__func__)["__wrapped__"], method.__self__)
+    return method
+
+
+def names(module: str, renamed: Mapping[str, str]) -> None:
+    """Keep former names of a module's functions, classes and constants.  Call it at the end of the module."""
+    namespace = vars(sys.modules[module])
+    namespace.update({former: namespace[current] for former, current in renamed.items()})
+
+
+def modules(renamed: Mapping[str, str]) -> None:
+    """Keep former module paths importable.  Call it in the package that had them; it imports the new ones."""
+    sys.modules.update({former: import_module(current) for former, current in renamed.items()})
