@@ -1,0 +1,112 @@
+"""Small files of every stored kind: the commands that write them, and the answers that they give."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from contextlib import chdir
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import dscheck
+from command import dscheck as run
+from compatibility.other_surface import INPUTS
+
+_CONVERSIONS = {
+    "register": ("jsonl", "jepsen-edn", "jepsen-json", "csv"),
+    "append": ("jsonl", "jepsen-edn", "jepsen-json", "csv"),
+    "transactions": ("dbcop", "plume", "timekiller"),
+    "nil": ("awdit",),
+    "queue": ("limo", "polylin"),
+}
+_COMMANDS = [
+    *(
+        f"convert {{inputs}}/{name}.jsonl history-{name}.{format} --to {format} --lossy"
+        for name, formats in _CONVERSIONS.items()
+        for format in formats
+    ),
+    "explore two_phase_commit --mutant CommitsOnMajority --json result-catalogue.json",
+    "explore peterson --mutant NeverRelieved --json result-deadlock.json",
+    "explore ./lamp.py:Overheats --json result-own.json",
+    "explore ./lamp.py:Raises --json result-exception.json",
+    "explore ./lamp.py:Flickers --json result-lasso.json",
+    "prove ./lamp.py:Lamp --json proof.json",
+    "verify history-register.jsonl --json verification.json",
+    "explore ./lamp.py:Lamp --states 7 --every 0.000001 --checkpoint checkpoint-own",
+    "explore two_phase_commit --states 100 --every 0.000001 --checkpoint checkpoint-catalogue",
+    "explore two_phase_commit --symmetry on --checkpoint checkpoint-symmetry",
+    "explore two_phase_commit --states 100 --every 0.000001 --disk . --checkpoint checkpoint-disk",
+    "sweep ./lamp.py:Lamp --most 3,4 --into sweep",
+    "record sqlite --for 0.2 --rate 50 --clients 2 --into run --verify",
+]
+
+
+def write(folder: Path) -> None:
+    """Fill the folder.  A command that the release does not have writes nothing."""
+    folder.mkdir()
+    model = (INPUTS / "lamp.py").read_text("utf-8")
+    if "eventually" not in dscheck.__all__:  # 2658974
+        model = model.partition("\n\nclass Flickers")[0].replace(" eventually,", "")
+    (folder / "lamp.py").write_text(model, "utf-8")
+    with chdir(folder):
+        for command in _COMMANDS:
+            done = run(*(word.format(inputs=INPUTS) for word in command.split()))
+            if done.exit_code not in (0, 1, 3) and "Raises" not in command:
+                print(f"exit code {done.exit_code}: {command}")
+    shutil.rmtree(folder / "__pycache__", ignore_errors=True)
+    for file in folder.rglob("*.json"):
+        text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
+        file.write_text(text.replace(f"{folder}/", "").replace(str(folder), "."), "utf-8")
+
+
+def answers(folder: Path) -> dict[str, Any]:
+    """The answer for each stored file or folder."""
+    return {path.name: answer(path) for path in sorted(folder.iterdir()) if path.suffix != ".py"}
+
+
+def answer(path: Path) -> Any:
+    """Open a copy of a stored file with the command that reads it, or that wrote it if none reads it."""
+    with TemporaryDirectory() as folder, chdir(folder):
+        shutil.copy(path.with_name("lamp.py"), ".")
+        (shutil.copytree if path.is_dir() else shutil.copy)(path, path.name)
+        match path.name.partition("-")[0].removesuffix(".json"):
+            case "history" | "run":
+                operations = dscheck.read(path.name)
+                rows = (operations.operation(row) for row in range(len(operations)))
+                fields = (
+                    "process",
+                    "function",
+                    "key",
+                    "argument",
+                    "result",
+                    "outcome",
+                    "invoked",
+                    "returned",
+                )
+                shown = [" ".join(repr(getattr(row, field)) for field in fields) for row in rows]
+                return {"operations": shown, **_verdicts(_json("verify", path.name))}
+            case "result":
+                done = run("replay", path.name, "--dot", "trace.dot")
+                return {"exit_code": done.exit_code, "replayed": Path("trace.dot").exists()}
+            case "checkpoint":
+                found = _json("resume", path.name, *(() if "symmetry" in path.name else ("--states", 10_000)))
+                return {name: found["covered"][name] for name in ("states", "transitions", "levels")}
+            case "sweep":
+                table = _json("sweep", "./lamp.py:Lamp", "--most", "3,4", "--into", "sweep")
+                stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
+                return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
+            case "proof":
+                return {"exit_code": _json("prove", "./lamp.py:Lamp")["exit_code"]}
+            case _:
+                return _verdicts(_json("verify", path.with_name("history-register.jsonl")))
+
+
+def _json(*arguments: object) -> Any:
+    done = run(*arguments, "--json", "answer.json")
+    assert done.exit_code in (0, 1, 3), done.output
+    return json.loads(Path("answer.json").read_bytes())
+
+
+def _verdicts(verification: dict[str, Any]) -> dict[str, Any]:
+    return {"verdict": verification["verdict"], "datatype": verification["history"]["datatype"]}

@@ -1,0 +1,40 @@
+"""Files that a release stored open with the answer that the release gave."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from command import dscheck
+from compatibility.stored_files import answer
+
+RELEASES = Path(__file__).with_name("releases")
+ANSWERS = {
+    f"{file.parent.name}/files/{name}": expected
+    for file in sorted(RELEASES.glob("*/answers.json"))
+    for name, expected in json.loads(file.read_bytes()).items()
+}
+
+
+@pytest.mark.parametrize("name", ANSWERS)
+def test_a_stored_file_gives_the_same_answer(name):
+    assert answer(RELEASES / name) == ANSWERS[name]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "exit_code"),
+    [("A small model for", "# Reworded.\n\nA lamp for", 0), ("self.level += 1", "self.level += 2", 4)],
+    ids=["reworded", "changed"],
+)
+def test_an_old_checkpoint_is_refused_only_if_the_model_behaves_differently(
+    old, new, exit_code, tmp_path, monkeypatch
+):
+    files = RELEASES / "998f328" / "files"
+    shutil.copytree(files / "checkpoint-own", tmp_path / "kept")
+    (tmp_path / "lamp.py").write_text((files / "lamp.py").read_text("utf-8").replace(old, new), "utf-8")
+    monkeypatch.chdir(tmp_path)
+    done = dscheck("resume", "kept", "--states", 100)
+    assert (done.exit_code, "has changed since" in done.output) == (exit_code, exit_code == 4)

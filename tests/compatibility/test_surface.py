@@ -1,0 +1,116 @@
+"""Nothing that a release offered goes missing.  The lists in `releases/` are written by `snapshot.py`."""
+
+from __future__ import annotations
+
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+import dscheck
+from compatibility import other_surface
+from compatibility.python_surface import incompatibility, problem
+from compatibility.snapshot import ungrouped
+from dscheck.checker import aliases
+from dscheck.checker.consistency.judgement import Judgement
+from dscheck.cli.explore import explore
+from dscheck.models.consensus.raft import Raft
+
+RELEASES = sorted(Path(__file__).with_name("releases").iterdir())
+each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
+
+EXEMPT = {
+    "2658974": (
+        # These work, but no signature shows it: see test_former_names.py.
+        "dscheck:Model.in_flight(",
+        "dscheck.checker.specifications.queue:PriorityQueue(",
+        # Only dscheck constructs these, and 998f328 released them with other arguments.
+        "dscheck:Counter(",
+        "dscheck:Result(",
+        # Internals of the table reader that 998f328 released with another meaning.
+        "dscheck.histories.formats.columns.cells:nanoseconds(",
+        "dscheck.histories.formats.columns.mapping:Roles(",
+        "dscheck.histories.formats.columns.mapping:Roles.told(",
+    )
+}
+
+
+def listed(release: Path, name: str) -> list[str]:
+    lines = (release / f"{name}.txt").read_text("utf-8").splitlines()
+    assert lines
+    return lines
+
+
+def broken(release: Path) -> dict[str, str]:
+    entries = (one for one in listed(release, "python") if not one.startswith(EXEMPT.get(release.name, ())))
+    return {entry: why for entry in entries if (why := problem(entry))}
+
+
+def missing(release: Path, name: str) -> set[str]:
+    return ungrouped(listed(release, name)) - set(getattr(other_surface, name)())
+
+
+@each_release
+def test_python_names_keep_working(release):
+    assert broken(release) == {}
+
+
+@each_release
+@pytest.mark.parametrize("name", ["commands", "catalogue", "names"])
+def test_no_name_is_missing(release, name):
+    assert missing(release, name) == set()
+
+
+@cache
+def written_today(kind: str) -> set[str]:
+    return set(other_surface.json_fields(kind))
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        *("result", "verification", "statistics"),
+        *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("proof", "sweep", "matrix", "run")),
+    ],
+)
+def test_no_json_field_is_missing(kind):
+    lines = (line for release in RELEASES for line in listed(release, "json"))
+    expected = ungrouped(line for line in lines if line.startswith((f"{kind}.", f"{kind}:")))
+    assert expected
+    assert expected - written_today(kind) == set()
+
+
+def test_removed_python_names_are_detected(monkeypatch):
+    monkeypatch.setattr(dscheck, "__all__", [name for name in dscheck.__all__ if name != "retrace"])
+    monkeypatch.delattr(dscheck.Result, "unreached")
+    monkeypatch.delattr(Judgement, "to_json")
+    found = {entry.partition("(")[0] for entry in broken(RELEASES[0].with_name("998f328"))}
+    assert found == {"dscheck:retrace", "dscheck:Result.unreached", "dscheck:Verification.judgement->to_json"}
+
+
+def test_removed_flags_and_mutants_are_detected(monkeypatch):
+    release, gone = RELEASES[0].with_name("998f328"), Raft.mutants[0].__name__
+    monkeypatch.setattr(explore, "params", [one for one in explore.params if one.name != "seed"])
+    monkeypatch.setattr(Raft, "mutants", Raft.mutants[1:])
+    assert missing(release, "commands") == {"explore: --seed="}
+    assert missing(release, "catalogue") == {f"raft:Raft mutants: {gone}"}
+
+
+@pytest.mark.parametrize(
+    ("function", "expected"),
+    [
+        (lambda a, b=0, *, c=0, **rest: 0, None),
+        (lambda a, b=0, d=0, c=0, **rest: 0, None),
+        (aliases.keywords({"a": "x"})(lambda x, b=0, *, c=0, **rest: 0), None),
+        (lambda x, b=0, *, c=0, **rest: 0, "there is no keyword a"),
+        (lambda a, /, b=0, *, c=0, **rest: 0, "there is no keyword a"),
+        (lambda a, d=0, b=0, *, c=0, **rest: 0, "b is no longer argument 2"),
+        (lambda a, *, b=0, c=0, **rest: 0, "b is no longer argument 2"),
+        (lambda a, b=0, *, c, **rest: 0, "c has lost its default"),
+        (lambda a, b=0, *, c=0: 0, "rest is no longer accepted"),
+        (lambda a, b=0, *, c=0, d, **rest: 0, "d is a new required argument"),
+        (3, "it is no longer callable"),
+    ],
+)
+def test_incompatible_signatures_are_detected(function, expected):
+    assert incompatibility("(a, b=..., *, c=..., **rest)", function) == expected
