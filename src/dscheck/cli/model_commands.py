@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from inspect import cleandoc
-from itertools import chain, filterfalse
+from itertools import chain, filterfalse, pairwise
 from typing import Any, Final
 
 import click
@@ -16,6 +16,7 @@ from dscheck.cli.completion import MODEL, REFERENCE, Offered, models, mutants, p
 from dscheck.cli.help_sections import SectionedCommand, option
 from dscheck.cli.loading import is_in_catalogue, is_reference, load, mutant_of
 from dscheck.cli.options import PREFIX, model_options, seconds, size
+from dscheck.cli.shared_flags import merged, qualified, reserved
 
 ARGUMENTS: Final = "dscheck.arguments"
 """Where the context keeps all that the user wrote after the command."""
@@ -60,8 +61,8 @@ class ModelCommand(SectionedCommand):
 
         A shell that only completes names has not asked to run anybody's code, the catalogue's aside.
         """
-        reference, mutant = self._named(args)
         completes = ctx.resilient_parsing
+        reference, mutant = self._named(args, may_load=not completes)
         model = load(reference) if reference and (not completes or is_in_catalogue(reference)) else None
         ctx.meta[MODEL] = mutant_of(model, mutant) if model and mutant and not completes else model
         ctx.meta[REFERENCE] = reference
@@ -71,16 +72,12 @@ class ModelCommand(SectionedCommand):
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
         own = super().get_params(ctx)
         model = ctx.meta.get(MODEL)
-        if model is None:
-            return own
-        added = list(model_options(model))
-        taken = {name for param in own for name in (*param.opts, *param.secondary_opts)}
-        for each in added:
-            for name in taken.intersection(each.opts):
-                raise click.UsageError(
-                    f"{name} is an option of dscheck: rename the parameter of {model.__name__}"
-                )
-        return [*added, *own]
+        added = [] if model is None else list(model_options(model))
+        for flag in sorted(reserved(self).intersection(flag for each in added for flag in each.opts)):
+            raise click.UsageError(
+                f"{flag} is an option of dscheck: rename the parameter of {ctx.meta[MODEL].__name__}"
+            )
+        return merged(self, own, added)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> Offered:
         """As click's, and the parameters of a model that is not imported for that."""
@@ -92,21 +89,29 @@ class ModelCommand(SectionedCommand):
             with formatter.section(model.__name__):
                 formatter.write_text(cleandoc(model.__doc__ or ""))
 
-    def _named(self, args: list[str]) -> tuple[str, str]:
+    def _named(self, args: list[str], *, may_load: bool) -> tuple[str, str]:
         """The model and the mutant that the arguments name; nothing where they name none."""
         options = [param for param in self.params if isinstance(param, click.Option) and not param.is_flag]
-        with_value = {name for option in options for name in option.opts}
-        words, mutant = [], ""
-        rest = iter(args)
-        for arg in rest:
-            name, _, value = arg.partition("=")
-            if name in with_value:
-                value = value or next(rest, "")
-                mutant = value if name == "--mutant" else mutant
-            elif not arg.startswith("-"):
+        flags = {flag for option in options for flag in (*option.opts, *getattr(option, "aliases", ()))}
+        shared = flags - reserved(self)  # a model may have made one a switch, which takes no value
+        with_value = flags | set(map(qualified, shared))
+        words, mutant, after_shared = [], "", {}
+        for before, arg in pairwise(["", *args]):
+            if before == "--mutant" or arg.startswith("--mutant="):
+                mutant = arg.removeprefix("--mutant=")
+            elif before in shared:
+                after_shared[before] = arg
+            elif before not in with_value and not arg.startswith("-"):
                 words.append(arg)
-        likely = chain(filter(is_reference, words), filterfalse(str.isdigit, words), words)
+        after_switch = (arg for flag, arg in after_shared.items() if may_load and _has_switch(arg, flag))
+        likely = chain(filter(is_reference, words), after_switch, filterfalse(str.isdigit, words), words)
         return next(likely, ""), mutant
+
+
+def _has_switch(reference: str, flag: str) -> bool:
+    """Whether the text names a model that has a boolean parameter with this flag."""
+    options = model_options(load(reference)) if is_reference(reference) else ()
+    return any(option.is_flag and flag in option.opts for option in options)
 
 
 def model_of(ctx: click.Context) -> type[Model]:

@@ -9,6 +9,7 @@ import click
 
 from dscheck.cli import begun
 from dscheck.cli.explore import explore
+from dscheck.cli.shared_flags import qualified
 
 
 @click.command(no_args_is_help=True, context_settings={"ignore_unknown_options": True})
@@ -31,5 +32,6 @@ def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> Non
         begin = f"go where the model is now, and on with dscheck explore MODEL --checkpoint {here}"
         raise click.UsageError(f"{place}, where the search was begun, is not there any more: {begin}")
     os.chdir(place)
-    with explore.make_context("explore", [*arguments, "--checkpoint", here, *options], ctx.parent) as again:
+    arguments += [qualified("--checkpoint"), here, *options]
+    with explore.make_context("explore", arguments, ctx.parent) as again:
         explore.invoke(again)

@@ -21,6 +21,7 @@ from dscheck.cli.model_commands import limits
 from dscheck.cli.options import PREFIX, model_options, number, on_cluster
 from dscheck.cli.outputs import JSON, Output, Outputs
 from dscheck.cli.searches import Cell, Table, searched
+from dscheck.cli.shared_flags import merged
 
 _MODELS: Final = "dscheck.models"
 """Where the context keeps the models that the arguments name, by how they name them."""
@@ -40,7 +41,7 @@ class SweepCommand(SectionedCommand):
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
         known: Mapping[str, type[Model]] = ctx.meta.get(_MODELS, {})
         added = {option.name: _several(option) for model in known.values() for option in model_options(model)}
-        return [*added.values(), *super().get_params(ctx)]
+        return merged(self, super().get_params(ctx), list(added.values()))
 
 
 def _several(one: Option) -> Option:

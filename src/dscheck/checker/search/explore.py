@@ -30,7 +30,7 @@ from dscheck.checker.search.outcome import Origin
 from dscheck.checker.search.properties import judged_properties, vacuous
 from dscheck.checker.search.race import race
 from dscheck.checker.search.reduction import Reduction
-from dscheck.checker.search.request import Audit, Engine, Request, Symmetry, instance
+from dscheck.checker.search.request import Audit, Engine, Request, Symmetry, instance, model_parameters_first
 from dscheck.checker.search.result import Result
 from dscheck.checker.search.symbolic.report import SymbolicReport
 from dscheck.checker.traces.finding import Finding
@@ -44,9 +44,15 @@ SAMPLE: Final = 200
 """Footprints that the audit of a sample runs again: a few milliseconds."""
 KEPT_FOR_AUDIT: Final = 0.03
 """Of a time limit, so that a search that uses up its time is still audited."""
+_RESERVED: Final = (
+    *("depth", "states", "time", "memory", "workers", "walks", "length", "seed", "audit", "deadlock"),
+    *("properties", "coverage", "engine", "layers", "progress"),
+)
+"""The original options.  Never add one: that would break models with a parameter of its name."""
 
 
 @interruptible
+@model_parameters_first(_RESERVED)
 def explore(
     model: Model | type[Model] | str,
     *,
@@ -104,7 +110,8 @@ def explore(
         cluster: share the work among the machines of a Ray cluster: "auto" for the one that this machine
             belongs to, the "host:port" of its head, or "local" for a new one.  `memory` is per process.
         progress: called from time to time with what has been covered so far.
-        params: the parameters of a model that is given by its name or class.
+        params: the parameters of a model that is given by its name or class.  If one has the name of
+            an option, pass an object to set both: ``explore(Mine(disk=2), disk="states")``.
     """
     given = locals()  # by the names that they have in a request, too
     model = instance(model, params, explore)

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
+from functools import wraps
 from inspect import signature
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar, cast
 
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.model import Model
@@ -14,6 +15,7 @@ from dscheck.checker.notation.parameters import parameters_of
 Audit = Literal["sample", "all", "none"]
 Engine = Literal["explicit", "symbolic", "auto"]
 Symmetry = Literal["on", "off", "auto"]
+_Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,9 +92,36 @@ def instance(model: Model | type[Model] | str, params: Mapping[str, Any], verb: 
             f"{name}({model!r}): a model is an object of a subclass of Model, or a name, as in "
             f'{name}("raft", nodes=3)'
         )
-    for shared in sorted(parameters_of(cls).keys() & signature(verb).parameters.keys()):
-        raise TypeError(
-            f"{shared} may be an argument of {name}() or of the model: "
-            f"write {name}({cls.__name__}({shared}=...))"
-        )
     return cls(**params)
+
+
+def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _Function]:
+    """A decorator for a function that takes a model's name or class, options, and the model's parameters.
+
+    A keyword that is both an option and a parameter goes to the model, so that a new option never breaks an
+    existing call.  For the `reserved` options, which the function has always had, it is a TypeError.
+    """
+
+    def decorate(function: _Function) -> _Function:
+        @wraps(function)
+        def call(*args: Any, **named: Any) -> Any:
+            if not args and "model" in named:
+                args = (named.pop("model"),)
+            model = args[0] if args else None
+            cls = model_class(model) if isinstance(model, str) else model
+            if not (isinstance(cls, type) and issubclass(cls, Model)):
+                return function(*args, **named)
+            declared, options = parameters_of(cls), signature(function).parameters
+            params = {
+                name: named.pop(name) for name in list(named) if name in declared or name not in options
+            }
+            for name in sorted(params.keys() & set(reserved)):
+                raise TypeError(
+                    f"{name} may be an argument of {function.__name__}() or of the model: "
+                    f"write {function.__name__}({cls.__name__}({name}=...))"
+                )
+            return function(cls(**params), *args[1:], **named)
+
+        return cast(_Function, call)
+
+    return decorate

@@ -22,7 +22,7 @@ from dscheck.checker.search.proof.known_footprints import KnownFootprints
 from dscheck.checker.search.proof.proof import Attempt, Covered, Gap, Proof
 from dscheck.checker.search.proof.solving import Limits, OutOf
 from dscheck.checker.search.proof.trace import finding_of, in_flight, trace_to
-from dscheck.checker.search.request import instance
+from dscheck.checker.search.request import instance, model_parameters_first
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.checker.verdict import Verdict
@@ -39,9 +39,12 @@ _SAMPLE: Final = 200
 """Footprints that the audit runs again."""
 _PAUSE: Final = 0.2
 """Seconds between two reports of progress."""
+_RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
+"""The original options.  Never add one: that would break models with a parameter of its name."""
 
 
 @interruptible
+@model_parameters_first(_RESERVED)
 def prove(
     model: Model | type[Model] | str,
     *,
