@@ -11,10 +11,11 @@ import pytest
 
 from command import dscheck
 from dscheck import DscheckError, explore, replay
+from dscheck.checker import stored as stored_formats
 from dscheck.checker.search.checkpoint import CheckpointError
-from dscheck.checker.stored import RESULT
 from dscheck.cli.jobs import Here
 from dscheck.cli.loading import load, mutant_of
+from house import ROOT
 
 DAMAGE = {
     "empty": lambda data: b"",
@@ -107,7 +108,7 @@ def test_replay_in_python_checks_the_version(result):
 @pytest.mark.parametrize("schema", ["dscheck.result/1", "dscheck.proof/1", "dscheck.result/2x", 2, []])
 def test_other_schemas_are_refused(schema):
     with pytest.raises(DscheckError, match="x.json is not a saved result"):  # noqa: RUF043
-        RESULT.check(schema, "x.json")
+        stored_formats.RESULT.check(schema, "x.json")
 
 
 def test_a_checkpoint_outlives_the_package_version(tmp_path):
@@ -146,3 +147,9 @@ def test_no_wrong_field_crashes_a_replay(result, tmp_path):
             file.write_text(json.dumps(data))
             done = dscheck("replay", file)
             assert done.exit_code in (1, 2, 3, 4), (path, value, done.output)
+
+
+def test_the_documentation_lists_every_format():
+    page = (ROOT / "docs" / "reference" / "compatibility.md").read_text("utf-8")
+    formats = [one for one in vars(stored_formats).values() if isinstance(one, stored_formats.Format)]
+    assert {one.name for one in formats if f"`{one.schema}`" not in page} == {"history"}
