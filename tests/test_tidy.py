@@ -240,7 +240,7 @@ def test_nothing_ties_the_house_to_one_machine() -> None:
         f"{place(path, number)} {line.strip()[:80]}"
         for path in texts
         if path != Path(__file__).resolve()
-        for number, line in enumerate(path.read_text("utf-8").splitlines(), 1)
+        for number, line in enumerate(path.read_text("utf-8", "replace").splitlines(), 1)
         if ties.search(line)
     ]
     none(found)
@@ -261,6 +261,7 @@ Names in JSON keep what older files have; what is drawn round is a circle.
 def test_there_is_one_word_for_one_thing() -> None:
     """Only the acceptors of Paxos promise."""
     own = {Path(__file__).resolve(), ROOT / "docs" / "glossary.md"}
+    own |= {ROOT / "docs" / "reference" / "compatibility.md", *files(".py", "tests/compatibility")}
     texts = [path for path in files("") if path.suffix in {".py", ".pyi", ".rs", ".md"} and path not in own]
     found = [
         f"{place(path, number)} write {word}: {line.strip()[:80]}"

@@ -82,18 +82,18 @@ def test_former_members_of_a_result():
     result = explore(Pings())
     assert result
     assert result.states == 3
-    assert getattr(result, "promises") == result.properties != ()  # noqa: B009 - a retired word
+    assert result.promises == result.properties != ()
     assert result.empty == ("about_nobody",)
     assert "constant" in dict(result.vacuous)
 
 
 def test_former_name_of_a_level():
     result = verify(STALE)
-    judgement = result.judgement(**{"promise": "linearizable"})  # noqa: PIE804 - a retired word
+    judgement = result.judgement(promise="linearizable")
     assert judgement is result.judgement("linearizable")
-    assert getattr(judgement, "promise") == "linearizable"  # noqa: B009
+    assert judgement.promise == "linearizable"
     with pytest.raises(TypeError, match="both level and its alias"):
-        result.judgement(**{"promise": "a", "level": "b"})  # noqa: PIE804
+        result.judgement(promise="a", level="b")
 
 
 @pytest.mark.parametrize("kind", [Register, Old, New])

@@ -110,8 +110,7 @@ def explore(
         cluster: share the work among the machines of a Ray cluster: "auto" for the one that this machine
             belongs to, the "host:port" of its head, or "local" for a new one.  `memory` is per process.
         progress: called from time to time with what has been covered so far.
-        params: the parameters of a model that is given by its name or class.  If one has the name of
-            an option, pass an object to set both: ``explore(Mine(disk=2), disk="states")``.
+        params: the parameters of a model that is given by its name or class.
     """
     given = locals()  # by the names that they have in a request, too
     model = instance(model, params, explore)
