@@ -205,7 +205,9 @@ def test_a_full_disk_ends_the_checkpoint_and_not_the_search(tmp_path: Path) -> N
     assert any("lacks what came last" in warning for warning in found.warnings)
 
 
-def test_a_full_disk_is_reported_while_the_search_runs(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_full_disk_is_reported_while_the_search_runs(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
     warnings_seen = []
 
     class Counts(Model):
@@ -215,7 +217,7 @@ def test_a_full_disk_is_reported_while_the_search_runs(tmp_path: Path, caplog: p
         def count(self) -> None:
             warnings_seen.append(len(caplog.records))
             require(self.total < 200)
-            self.total = self.total * 1 + 1
+            self.total += 1
 
     known = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (2_000, known[1]))
