@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 from shutil import which
@@ -40,22 +41,39 @@ def is_here(name: str) -> bool:
     return bool(os.environ.get("DSCHECK_REQUIRE_SYSTEMS") or (find_spec(module) and found))
 
 
-def _needs(made: Callable[[], Clock | Network]) -> pytest.MarkDecorator:
-    """For a test that is skipped where something cannot be made, with the reason."""
-    why = ""
-    if not os.environ.get("DSCHECK_REQUIRE_SYSTEMS"):
-        try:
-            made().close()
-        except DscheckError as error:
-            why = str(error)
-    return pytest.mark.skipif(bool(why), reason=why)
+@cache
+def _obstacle(make: Callable[[], Clock | Network]) -> str:
+    """Return why something cannot be made here; empty if it can."""
+    try:
+        make().close()
+    except DscheckError as error:
+        return "" if os.environ.get("DSCHECK_REQUIRE_SYSTEMS") else str(error)
+    return ""
 
 
-NEEDS_NETWORK = _needs(lambda: Namespaces(1))
-NEEDS_CLOCK = _needs(Clock)
+def _one_namespace() -> Network:
+    return Namespaces(1)
+
+
+NEEDS_NETWORK = pytest.mark.usefixtures("has_network")
+NEEDS_CLOCK = pytest.mark.usefixtures("has_clock")
+"""For tests that are also marked `server`; the fixtures probe the machine only when such a test runs."""
+
+
+def require_network() -> None:
+    """Skip the running test where network namespaces are not permitted."""
+    if why := _obstacle(_one_namespace):
+        pytest.skip(why)
+
+
+def require_clock() -> None:
+    """Skip the running test where libfaketime is missing."""
+    if why := _obstacle(Clock):
+        pytest.skip(why)
 
 
 def on(name: str, *arguments: object) -> Any:
-    """Arguments of a test that needs a system."""
+    """Arguments of a test that needs a system; it is marked `server` unless that is a library."""
     why = f"{name} is not installed (set DSCHECK_REQUIRE_SYSTEMS=1 to fail instead)"
-    return pytest.param(name, *arguments, marks=pytest.mark.skipif(not is_here(name), reason=why))
+    marks = [pytest.mark.skipif(not is_here(name), reason=why), *[pytest.mark.server] * bool(NEEDS[name][1])]
+    return pytest.param(name, *arguments, marks=marks)

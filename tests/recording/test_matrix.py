@@ -40,6 +40,7 @@ PERMITTED = {
 
 
 @pytest.mark.parametrize("name", [*map(on, PERMITTED)])
+@pytest.mark.slow
 def test_what_levels_permit(name: str) -> None:
     found = rows(database_at(name)[0], 1, tuple(PERMITTED[name]))
     assert {row.level: permitted(row) for row in found} == PERMITTED[name]
@@ -50,6 +51,7 @@ def permitted(row: Row) -> set[str]:
 
 
 @large
+@pytest.mark.slow
 def test_a_model_permits_what_databases_do() -> None:
     """Those whose level is the same, by whatever name."""
     found = {row.level: row for row in modelled.rows()}
@@ -69,6 +71,7 @@ def test_a_model_permits_what_databases_do() -> None:
     assert "\n".join(line(row).text for row in found.values()) in shown
 
 
+@pytest.mark.slow
 def test_who_is_slow_does_not_wait_for_anybody(monkeypatch: pytest.MonkeyPatch) -> None:
     """On a busy machine every statement takes longer than one that waits elsewhere."""
     run = SqlSession.run
@@ -99,6 +102,7 @@ def test_on_the_command_line(tmp_path: Path) -> None:
     assert dscheck("matrix", "--times", 1).exit_code == 2
 
 
+@pytest.mark.slow
 def test_every_cell_of_a_model_says_what_shows_it(tmp_path: Path) -> None:
     data, page = tmp_path / "table.json", tmp_path / "table.html"
     done = dscheck("matrix", "--models", "--isolation", "read-committed", "--json", data, "--html", page)

@@ -19,20 +19,23 @@ from dscheck.recording.network.faulty import FaultyNetwork
 from dscheck.recording.network.namespaces import Namespaces
 from dscheck.recording.network.proxies import Proxies
 from dscheck.recording.processes import Server
-from recording.available import NEEDS_NETWORK
+from recording.available import NEEDS_NETWORK, require_network
+from recording.conftest import FOREVER
 
 HERE = "/proc/thread-self/ns/net"
 Connection = tuple[socket.socket, socket.socket]
 
 
 @pytest.fixture
-def network() -> Iterator[Namespaces]:
+def network(has_network: None) -> Iterator[Namespaces]:
     with closing(Namespaces(3)) as made:
         yield made
 
 
-@pytest.fixture(params=[pytest.param(Namespaces, marks=NEEDS_NETWORK), Proxies])
+@pytest.fixture(params=[pytest.param(Namespaces, marks=pytest.mark.server), Proxies])
 def either(request: pytest.FixtureRequest) -> Iterator[FaultyNetwork]:
+    if request.param is Namespaces:
+        require_network()
     with closing(request.param(3)) as made:
         yield made
 
@@ -41,14 +44,14 @@ def new_socket() -> socket.socket:
     return socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 
 
-def arrive(network: Namespaces, source: int, target: int, packets: int = 1) -> int:
-    """How many of some packets go from one host to another one."""
+def arrive(network: Namespaces, source: int, target: int, packets: int = 1, least: int = 0) -> int:
+    """Count the packets that get from one host to another, waiting without a limit for the first `least`."""
     with network.hosts[source].run(new_socket) as sender, network.hosts[target].run(new_socket) as listener:
         listener.bind((network.hosts[target].address, 0))
-        listener.settimeout(0.3)
         for _ in range(packets):
             sender.sendto(b"hello", listener.getsockname())
         for arrived in range(packets):
+            listener.settimeout(FOREVER if arrived < least else 0.1)
             try:
                 listener.recv(9)
             except TimeoutError:
@@ -61,7 +64,7 @@ def listening(network: FaultyNetwork, number: int) -> Iterator[tuple[socket.sock
     """Who waits for connections at a host, and the port at which others reach it."""
     host = network.hosts[number]
     with host.run(lambda: socket.create_server((host.address, 0))) as listener:
-        listener.settimeout(5)
+        listener.settimeout(FOREVER)
         yield listener, host.reached_at(listener.getsockname()[1])
 
 
@@ -69,24 +72,25 @@ def listening(network: FaultyNetwork, number: int) -> Iterator[tuple[socket.sock
 def connected(network: FaultyNetwork, source: int, target: int) -> Iterator[Connection]:
     """Both ends of a connection that works."""
     with listening(network, target) as (listener, port):
-        near = network.hosts[source].connect(network.hosts[target].address, port, 5)
+        near = network.hosts[source].connect(network.hosts[target].address, port, FOREVER)
         with near, listener.accept()[0] as far:
-            far.settimeout(5)
+            far.settimeout(FOREVER)
             for one, other in ((near, far), (far, near)):
                 one.sendall(b"hello")
                 assert other.recv(9) == b"hello"
             yield near, far
 
 
-def hears(listener: socket.socket) -> bool:
-    """Whether something comes soon."""
-    listener.settimeout(0.15)
+def hears(listener: socket.socket, *, expected: bool = True) -> bool:
+    """Return whether data arrives; only data that is not expected is given little time."""
+    listener.settimeout(FOREVER if expected else 0.15)
     try:
         return bool(listener.recv(9))
     except TimeoutError:
         return False
 
 
+@pytest.mark.server
 @NEEDS_NETWORK
 @pytest.mark.parametrize(
     ("faults", "pairs"),
@@ -99,22 +103,24 @@ def hears(listener: socket.socket) -> bool:
 def test_who_is_heard(network: Namespaces, faults: dict[str, Any], pairs: set[tuple[int, int]]) -> None:
     network.shape(**faults)
     asked = [(source, target) for source in range(3) for target in range(3) if source != target]
-    assert {pair for pair in asked if arrive(network, *pair)} == pairs
+    assert {pair for pair in asked if arrive(network, *pair, least=pair in pairs)} == pairs
     network.shape()
-    assert arrive(network, 0, 1), "it is over"
+    assert arrive(network, 0, 1, least=1), "it is over"
 
 
+@pytest.mark.server
 @NEEDS_NETWORK
 def test_some_packets_are_lost_and_some_come_twice(network: Namespaces) -> None:
     network.shape(lost=0.5)
-    assert 0 < arrive(network, 0, 1, packets=50) < 50
+    assert 0 < arrive(network, 0, 1, packets=50, least=1) < 50
     network.shape(twice=1)
     with network.hosts[0].run(new_socket) as sender, network.hosts[1].run(new_socket) as listener:
         listener.bind((network.hosts[1].address, 0))
         sender.sendto(b"hello", listener.getsockname())
-        assert [hears(listener) for _ in range(3)] == [True, True, False]
+        assert [hears(listener, expected=n < 2) for n in range(3)] == [True, True, False]
 
 
+@pytest.mark.server
 @NEEDS_NETWORK
 def test_this_thread_stays_where_it_was(network: Namespaces) -> None:
     before = os.readlink(HERE)
@@ -128,9 +134,9 @@ def test_what_is_sent_arrives_when_the_network_is_whole_again(either: FaultyNetw
         either.shape(cut=[(0, 1)])
         near.sendall(b"hello")
         other.sendall(b"hello")
-        assert (hears(far), hears(hears_other)) == (False, True)
+        assert (hears(hears_other), hears(far, expected=False)) == (True, False)
         either.shape()
-        far.settimeout(5)
+        far.settimeout(FOREVER)
         assert far.recv(9) == b"hello"
 
 
@@ -142,7 +148,7 @@ def test_who_is_slow_arrives(either: FaultyNetwork) -> None:
         assert far.recv(9) == b"hello"
         assert monotonic() - begun >= 0.1
         either.shape(lost=0.1)  # TCP waits twice as long after each loss: with half lost no time is enough
-        far.settimeout(120)
+        far.settimeout(FOREVER)
         for _ in range(20):
             near.sendall(b"again")
             assert far.recv(9) == b"again", "it is sent until it comes"
@@ -171,7 +177,7 @@ def test_a_proxy_knows_which_node_comes(tmp_path: Path) -> None:
             if node == 1:
                 with pytest.raises(TimeoutError):
                     listener.accept()
-                listener.settimeout(5)
+                listener.settimeout(FOREVER)
         listener.accept()[0].close()
 
 

@@ -10,9 +10,11 @@ import pytest
 
 from command import dscheck
 from dscheck import Verdict, read, verify
+from dscheck.recording.processes import wait_until
 from dscheck.recording.run import Run
 from dscheck.recording.systems.lines import Lines
 from dscheck.recording.workloads import workload_class
+from recording.conftest import FOREVER
 from recording.test_lost_answers import loses_an_offset
 
 NODE = """
@@ -73,9 +75,11 @@ class Wrong(Right):
 
 
 @pytest.mark.parametrize("work", ["queue", "log"])
-def test_what_is_lost_is_found(work: str, tmp_path: Path) -> None:
+@pytest.mark.slow
+def test_what_is_lost_is_found(work: str, tmp_path: Path, at_least) -> None:
+    at_least(1000)
     for system, verdict in ((Right, Verdict.HOLDS), (Wrong, Verdict.VIOLATED)):
-        run = Run(database=system, workload=workload_class(work)(2), seconds=0.5)
+        run = Run(database=system, workload=workload_class(work)(2), seconds=0)
         history = read(run.record(tmp_path / system.__name__))
         assert verify(history, consistency=["at-least-once"]).verdict is verdict
 
@@ -97,7 +101,15 @@ def test_a_record_is_sent_once(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_mistake_in_a_workload_is_told(
     body: str, why: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("dscheck.recording.run._PATIENCE", 2)
+    wait = Run._wait_for_work
+
+    def until_first_failure(run: Run, progress, clients) -> None:
+        assert wait_until(lambda: bool(progress._refusal or clients.failure), FOREVER)
+        with monkeypatch.context() as patch:
+            patch.setattr("dscheck.recording.run._PATIENCE", 0)
+            wait(run, progress, clients)
+
+    monkeypatch.setattr(Run, "_wait_for_work", until_first_failure)
     file = tmp_path / "mine.py"
     file.write_text(f"from dscheck.recording.workloads.workload import *\nclass Mine(Workload):\n {body}")
     done = dscheck("record", "sqlite", "--workload", file, "--clients", 1, "--into", tmp_path / "run")

@@ -7,6 +7,8 @@ from contextlib import ExitStack
 from functools import cache
 from itertools import count
 from pathlib import Path
+from random import Random
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +16,7 @@ from dscheck import Verdict, read, verify
 from dscheck.recording.run import Run
 from dscheck.recording.systems import system_class
 from dscheck.recording.workloads import WORKLOADS, workload_class
+from dscheck.recording.workloads.workload import Client, Progress
 from recording.available import on
 
 URL = Callable[[str], str]
@@ -31,6 +34,11 @@ def url() -> Iterator[URL]:
         yield cache(lambda name: servers.enter_context(system_class(name).started()).url)
 
 
+@pytest.fixture(autouse=True)
+def enough_operations(at_least) -> None:
+    at_least(100)
+
+
 def judged(folder: Path, url: str, name: str, work: str, level: str = "", seed: int = 0) -> Verdict:
     """The verdict on a short run, in which clients meet all the time."""
     run = Run(
@@ -38,7 +46,7 @@ def judged(folder: Path, url: str, name: str, work: str, level: str = "", seed: 
         workload=workload_class(work)(2),
         level=level,
         url=url,
-        seconds=0.1,
+        seconds=0,
         seed=seed,
     )
     history = read(run.record(folder / str(seed)))
@@ -76,15 +84,23 @@ def test_a_seed_repeats_what_a_client_does(tmp_path: Path) -> None:
     numbers, work = count(), workload_class("append")(4, skew=1.0, longest=6)
 
     def asked(seed: int) -> list[object]:
-        run = Run(database=system_class("sqlite"), workload=work, seconds=0.2, clients=1, seed=seed)
+        run = Run(database=system_class("sqlite"), workload=work, seconds=0, clients=1, seed=seed)
         history = read(run.record(tmp_path / str(next(numbers))))
         return [history.operation(row).micro for row in range(20)]
 
     assert asked(1) == asked(1) != asked(2)
 
 
-def test_a_rate_is_kept(tmp_path: Path) -> None:
-    run = Run(
-        database=system_class("sqlite"), workload=workload_class("append")(8), seconds=1.0, rate=50, seed=3
-    )
-    assert 25 < len(read(run.record(tmp_path / "run"))) < 90
+def test_a_rate_is_kept() -> None:
+    """The pauses that a client takes add up to its share of the rate."""
+    pauses = []
+
+    def wait(pause: float) -> bool:
+        pauses.append(pause)
+        return len(pauses) > 1000
+
+    idle = SimpleNamespace(act=lambda _: None)
+    client = Client(SimpleNamespace(errors=()), None, Random(3), Progress(), count())
+    run = Run(database=system_class("sqlite"), workload=idle, rate=50, clients=8)
+    run._repeat(SimpleNamespace(wait=wait), client)
+    assert 45 < 8 * client.progress.done / sum(pauses) < 55
