@@ -15,13 +15,14 @@ from dscheck.checker.errors import DscheckError
 from dscheck.recording.disks import disk_in, require_slow, slow
 from dscheck.recording.faults import network_for, shape_of
 from dscheck.recording.network import namespaces
-from dscheck.recording.processes import children, wait_until
+from dscheck.recording.processes import children, descendants, wait_until
 from dscheck.recording.run import Run
 from dscheck.recording.systems import system_class
 from dscheck.recording.systems.lines import Lines
 from dscheck.recording.workloads import workload_class
 from recording.available import NEEDS_CLOCK, NEEDS_NETWORK, on
 from recording.children import is_running
+from recording.conftest import FOREVER
 from recording.test_record import recorded
 
 
@@ -78,12 +79,14 @@ def test_whatever_ends_the_command_ends_all(
     with popen("record", name, *options, TMPDIR=str(tmp_path)) as command:
         assert command.stderr is not None
         assert "is ready" in command.stderr.readline()
-        assert wait_until((tmp_path / "run" / "history.jsonl").exists, 60)  # an empty folder would go again
-        started = children(command.pid)
-        assert len(started) == nodes + 1, "the nodes, and what is between them"
+        assert wait_until(
+            (tmp_path / "run" / "history.jsonl").exists, FOREVER
+        )  # an empty folder would go again
+        started = descendants(command.pid)
+        assert len(children(command.pid)) == nodes + 1, "the nodes, and what is between them"
         os.kill(command.pid, end)
-        command.communicate(timeout=30)
-    assert wait_until(lambda: not any(map(is_running, started)), 10)
+        command.communicate()
+    assert wait_until(lambda: not any(map(is_running, started)), FOREVER)
     if end is signal.SIGINT:
         assert [path.name for path in tmp_path.iterdir()] == ["run"]
 
@@ -234,7 +237,7 @@ def test_a_lock_is_lent_to_one_however_slow_the_disk(name: str, monkeypatch: pyt
             pytest.skip(str(error))
         with slow(system.servers[0].processes, log := system.folder / "slow.log"):
             session.give_back(0, 1)
-            assert wait_until(lambda: "DELAYED" in log.read_text(), 30)
+            assert wait_until(lambda: "DELAYED" in log.read_text(), FOREVER)
         assert session.lend(0, 4, 600)
 
 

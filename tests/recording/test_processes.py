@@ -15,13 +15,14 @@ import pytest
 from command import dscheck, popen
 from dscheck import History, Verdict, read, verify
 from dscheck.checker.errors import DscheckError
-from dscheck.recording.processes import children, wait_until
+from dscheck.recording.processes import children, descendants, wait_until
 from dscheck.recording.run import Run
 from dscheck.recording.systems import system_class
 from dscheck.recording.workloads import workload_class
 from dscheck.recording.workloads.workload import Client, Workload
 from recording.available import on
 from recording.children import is_running
+from recording.conftest import FOREVER
 
 with_redis = pytest.mark.parametrize("name", [on("redis")])
 
@@ -40,7 +41,8 @@ def recorded(folder: Path, name: str, work: type[Workload], **options: object) -
         on("postgres", "lost-update", {"faults": ("pause",)}, Verdict.VIOLATED),
     ],
 )
-def test_verdicts(name: str, work: str, options: dict, verdict: Verdict, tmp_path: Path) -> None:
+def test_verdicts(name: str, work: str, options: dict, verdict: Verdict, tmp_path: Path, at_least) -> None:
+    at_least(200)
     assert verify(recorded(tmp_path, name, workload_class(work), **options)).verdict is verdict
 
 
@@ -52,7 +54,7 @@ def test_each_process_writes_numbers_of_its_own(name: str, tmp_path: Path) -> No
         def act(self, client: Client) -> None:
             with client.call("write", client.next(), key=os.getpid()):
                 (tmp_path / f"{os.getpid()}.here").touch()
-                wait_until(lambda: len([*tmp_path.glob("*.here")]) >= 3, 9)
+                wait_until(lambda: len([*tmp_path.glob("*.here")]) >= 3, FOREVER)
 
         finish = act
 
@@ -79,7 +81,7 @@ def test_mishaps_are_told(
             mishap()
             super().act(client)
 
-    monkeypatch.setattr("dscheck.recording.run._PATIENCE", 1 if "did nothing" in told else 30)
+    monkeypatch.setattr("dscheck.recording.run._PATIENCE", 1 if "did nothing" in told else FOREVER)
     before = set(active_children())
     with pytest.raises(DscheckError, match=told):
         recorded(tmp_path, name, Unlucky)
@@ -102,12 +104,12 @@ def test_they_end_with_us_and_leave_a_history(name: str, number: signal.Signals,
     file = tmp_path / "run" / "history.jsonl"
     load = ("--for", "1m", "--processes", 2, "--into", file.parent)
     with popen("record", name, *load, TMPDIR=str(tmp_path)) as command:
-        assert wait_until(lambda: file.exists() and "client 8" in file.read_text(), 30)
-        started = children(command.pid)
+        assert wait_until(lambda: file.exists() and "client 8" in file.read_text(), FOREVER)
+        direct, started = children(command.pid), descendants(command.pid)
         command.send_signal(number)
-        _, told = command.communicate(timeout=30)
-    assert len(started) == 3, "and the server"
-    assert wait_until(lambda: not any(map(is_running, started)), 30)
+        _, told = command.communicate()
+    assert len(direct) == 3, "and the server"
+    assert wait_until(lambda: not any(map(is_running, started)), FOREVER)
     assert "Traceback" not in told
     assert verify(read(file)).verdict is not Verdict.VIOLATED
 

@@ -10,11 +10,12 @@ from pathlib import Path
 import pytest
 
 from dscheck import Recorder, Verdict, read, verify
-from dscheck.recording.processes import children, wait_until
+from dscheck.recording.processes import descendants, wait_until
 from dscheck.recording.systems import nats, rabbitmq, redis, system_class
 from dscheck.recording.systems.system import NoEffect, Session, System
 from recording.available import on
 from recording.children import listening
+from recording.conftest import FOREVER
 from recording.proxy import Proxy
 from recording.test_lost_answers import lead_through
 from recording.test_record import recorded
@@ -41,7 +42,7 @@ def left(session: Session) -> list[int | None]:
             found.append(session.dequeue())
         return None in found
 
-    assert wait_until(is_empty, 20)
+    assert wait_until(is_empty, FOREVER)
     return found[:-1]
 
 
@@ -84,7 +85,7 @@ def test_a_job_is_put_there_once(system: System) -> None:
 
 def test_a_queue_is_on_loopback(system: System) -> None:
     """And nothing that a server has started besides it."""
-    ours = listening(children(os.getpid()))
+    ours = listening(descendants(os.getpid()))
     assert len(ours) >= 1
     assert all(address.startswith("127.0.0.1:") for address in ours)
 

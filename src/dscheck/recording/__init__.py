@@ -4,6 +4,7 @@
 # workloads/  a file for each: what clients do, again and again
 # by_name     finds either by the name that a user writes
 # processes   the servers that were started, which end with us
+# supervisor  the parent of each server, which kills its process tree if dscheck dies
 # network/    the hosts that they run on, and what happens between them
 # clocks      what they take for the time
 # disks       where their data lies, if that is slow or can lose power

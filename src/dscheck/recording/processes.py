@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import json
 import os
 import pwd
 import re
@@ -15,25 +16,30 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from select import select
 from shutil import which
-from tempfile import gettempdir
+from tempfile import NamedTemporaryFile, gettempdir
 from time import monotonic, sleep
-from typing import Any, Final
+from typing import IO, Any, Final
 
 from dscheck.checker.errors import DscheckError
+from dscheck.recording import supervisor
 from dscheck.recording.network.hosts import Host
+from dscheck.recording.supervisor import children as children
+from dscheck.recording.supervisor import descendants
+from dscheck.recording.supervisor import parent_of as parent_of
 
 _PATIENCE: Final = 60.0
 """Seconds within which a server has to start, or to stop."""
 _PAUSE: Final = 0.02
-_DEATH_SIGNAL: Final = 1
-"""PR_SET_PDEATHSIG of Linux."""
+_HAS_PROC: Final = sys.platform == "linux"
+"""Whether the descendants of a process can be listed."""
 REQUESTS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 """Signals by which we are asked to end."""
 
 
 class Server:
-    """A server that we started, with the processes that it started in its turn."""
+    """A server and all its descendants, below a `supervisor` that kills them if dscheck dies."""
 
     def __init__(
         self,
@@ -51,31 +57,57 @@ class Server:
         self._user = pwd.getpwnam(user) if user and as_user(user) else None
         self._host = host or Host()
         self._settings = {name: str(value) for name, value in (settings or {}).items()}
-        self._process: subprocess.Popen[bytes] | None = None
+        self._supervisor: subprocess.Popen[bytes] | None = None
+        self._pid = 0
+        """The process that runs the command, and the leader of its group."""
 
     def start(self) -> None:
-        """Start it, in the main thread: on Linux a server ends with the thread that started it."""
-        clock = self._host.clock.environment if self._host.clock else {}
-        with self._log.open("ab") as log:
-            self._process = subprocess.Popen(
-                self._command,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                env={**os.environ, **clock, **self._settings},
-                start_new_session=True,
-                preexec_fn=self._begin,
-            )
+        """Start it.  Raises OSError if the command cannot be executed."""
+        with self._launched():
+            pass
 
-    def _begin(self) -> None:
-        """Runs in the new process: Linux ends it when we are gone, however that came."""
-        self._host.enter()  # which only root may
+    def run(self, seconds: float) -> int | None:
+        """Run the command to its end; return its exit status, or None if it was killed for taking longer."""
+        with self._launched() as reports:
+            if select([reports], [], [], seconds)[0] and (line := reports.readline()):
+                assert self._supervisor is not None
+                # It stays for as long as a daemon that the command has left.
+                threading.Thread(target=self._supervisor.wait, daemon=True).start()
+                return int(json.loads(line)["status"])
+        self.kill()
+        return None
+
+    @contextmanager
+    def _launched(self) -> Iterator[IO[bytes]]:
+        """Start the supervisor and the command; yield the pipe with the supervisor's further reports."""
+        clock = self._host.clock.environment if self._host.clock else {}
+        options: dict[str, Any] = {"env": {**os.environ, **clock, **self._settings}}
         if self._user is not None:
-            os.setgroups([])
-            os.setgid(self._user.pw_gid)
-            os.setuid(self._user.pw_uid)
-        if sys.platform == "linux":  # last, as another user would undo it
-            ctypes.CDLL(None).prctl(_DEATH_SIGNAL, signal.SIGKILL)
+            options |= {"user": self._user.pw_uid, "group": self._user.pw_gid, "extra_groups": []}
+        request = {"command": self._command, "options": options, "parent": os.getpid()}
+        with self._log.open("ab") as log:
+            self._supervisor = process = subprocess.Popen(
+                [sys.executable, "-I", "-S", supervisor.__file__],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                bufsize=0,
+                start_new_session=True,
+                preexec_fn=self._host.enter,
+            )
+        assert process.stdin is not None
+        assert process.stdout is not None
+        try:
+            with process.stdin, process.stdout:
+                process.stdin.write(json.dumps(request).encode() + b"\n")
+                started = json.loads(process.stdout.readline() or '{"error": ["its supervisor has ended"]}')
+                if "error" in started:
+                    raise OSError(*started["error"])
+                self._pid = started["pid"]
+                yield process.stdout
+        except BaseException:
+            self.kill()
+            raise
 
     def wait_until(self, is_ready: Callable[[], bool]) -> None:
         """Raises DscheckError if the server ends instead, or takes too long."""
@@ -87,75 +119,66 @@ class Server:
 
     @property
     def _has_ended(self) -> bool:
-        return self._process is None or self._process.poll() is not None
+        return self._supervisor is None or self._supervisor.poll() is not None
 
     @property
     def processes(self) -> list[int]:
-        """Its own, and those that it has started: PostgreSQL's leave its group, and would miss a signal."""
-        if self._process is None or self._has_ended:
+        """All of its running processes, including those that have left its group, as PostgreSQL's do."""
+        if self._supervisor is None or self._has_ended:
             return []
-        return [self._process.pid, *children(self._process.pid)]
+        return descendants(self._supervisor.pid) or ([self._pid] if self._pid and not _HAS_PROC else [])
 
-    def _send(self, number: signal.Signals, others: Sequence[int] = ()) -> None:
-        """A signal to its group, and to other processes."""
-        if self._process is not None:
-            for process in (-self._process.pid, *others):
-                with suppress(ProcessLookupError):
-                    os.kill(process, number)
+    def _send(self, number: signal.Signals, processes: Sequence[int]) -> None:
+        """Signal these processes, and first the server's group if its leader is among them."""
+        for process in [-self._pid] * (self._pid in processes) + [*processes]:
+            with suppress(ProcessLookupError):
+                os.kill(process, number)
+
+    def _freeze(self) -> list[int]:
+        """Stop all of its processes, also those that are forked meanwhile, and return them."""
+        stopped: list[int] = []
+        while new := [process for process in self.processes if process not in stopped]:
+            self._send(signal.SIGSTOP, new)
+            stopped += new
+        return stopped
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """All of it stands still.  A shell wakes it when its input ends: so also if we crash meanwhile."""
-        self._send(signal.SIGSTOP)  # now it starts no others
-        processes = self.processes
-        wake = ["sh", "-c", 'read _; kill -CONT "$@" 2>/dev/null', "sh", *map(str, processes)]
-        with subprocess.Popen(wake, stdin=subprocess.PIPE, start_new_session=True):
-            self._send(signal.SIGSTOP, processes)
+        """Stop all of its processes for the duration of the block."""
+        try:
+            self._freeze()
             yield
-        self._send(signal.SIGCONT)
+        finally:
+            self._send(signal.SIGCONT, self.processes)
 
     def stop(self, by: signal.Signals) -> None:
         """Ask it to end in order; if it does not, end it at once."""
-        if self._process is not None:
-            self._send(signal.SIGCONT)
-            self._process.send_signal(by)
-            with suppress(subprocess.TimeoutExpired):
-                self._process.wait(_PATIENCE)
-            self.kill()
+        if self._supervisor is not None and (processes := self.processes):
+            self._send(signal.SIGCONT, processes)
+            main = [self._pid] if self._pid in processes else children(self._supervisor.pid)  # a daemon
+            for process in main:
+                with suppress(ProcessLookupError):
+                    os.kill(process, by)
+            wait_until(lambda: self._has_ended or (_HAS_PROC and not any(map(parent_of, main))), _PATIENCE)
+        self.kill()
 
     def kill(self) -> None:
         """As a crash would."""
-        self._send(signal.SIGSTOP)
-        processes = self.processes
-        self._send(signal.SIGKILL, processes)
-        if self._process is not None:
-            self._process.wait(_PATIENCE)
-            wait_until(lambda: not any(map(parent_of, processes)), _PATIENCE)
+        if self._supervisor is not None:
+            self._send(signal.SIGKILL, self._freeze())
+            self._supervisor.terminate()
+            self._supervisor.wait(_PATIENCE)
             if self._host.clock is not None:
-                self._host.clock.forget(self._process.pid)
+                self._host.clock.forget(self._pid)
 
 
-def parent_of(process: int) -> int | None:
-    """Who started a process; None if it has ended, though Linux lists it until somebody asks for it."""
-    with suppress(OSError, ValueError):
-        state, parent, *_ = Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()
-        return None if state == b"Z" else int(parent)
-    return None
-
-
-def children(parent: int) -> list[int]:
-    """The processes that one has started, and that are running; only Linux tells."""
-    everybody = (int(path.name) for path in Path("/proc").glob("[0-9]*"))
-    return [process for process in everybody if parent_of(process) == parent]
-
-
-def wait_until(is_so: Callable[[], bool], seconds: float) -> bool:
+def wait_until(is_so: Callable[[], bool], seconds: float, pause: float = _PAUSE) -> bool:
     """Whether something comes true in this time."""
     end = monotonic() + seconds
     while not is_so():
         if monotonic() > end:
             return False
-        sleep(_PAUSE)
+        sleep(pause)
     return True
 
 
@@ -210,23 +233,12 @@ def java(*jars: Path) -> list[str | Path]:
 def prepare(command: Sequence[str | Path], user: str | None = None) -> None:
     """Run a program that has to end well, such as one that makes a new database.  Raises DscheckError."""
     name = Path(command[0]).name
-    with subprocess.Popen(
-        [str(part) for part in command],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        start_new_session=True,
-        **as_user(user),
-    ) as process:
-        try:
-            told, _ = process.communicate(timeout=_PATIENCE)
-        except BaseException as error:
-            with suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)  # with the programs that it started in its turn
-            if isinstance(error, subprocess.TimeoutExpired):
-                raise DscheckError(f"{name} has not ended after {_PATIENCE:.0f} s") from error
-            raise
-    if process.returncode:
-        raise DscheckError(f"{name} failed: {reason(told.decode('utf-8', errors='replace'))}")
+    with NamedTemporaryFile(prefix="dscheck-", suffix=".log") as log:
+        status = Server(command, Path(log.name), user).run(_PATIENCE)
+        if status is None:
+            raise DscheckError(f"{name} has not ended after {_PATIENCE:.0f} s")
+        if status:
+            raise DscheckError(f"{name} failed: {reason(log.read().decode('utf-8', errors='replace'))}")
 
 
 def call_linux(name: str, *arguments: int) -> None:

@@ -1,0 +1,116 @@
+"""No node outlives dscheck, however it was started and however dscheck ends."""
+
+from __future__ import annotations
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from dscheck.checker.errors import DscheckError
+from dscheck.recording.processes import Server, descendants, wait_until
+from recording.children import is_running
+from recording.conftest import FOREVER
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has subreapers")
+
+NODE = """
+import os, socket, sys
+port, how = int(sys.argv[1]), sys.argv[2]
+if how == "daemon":
+    os.fork() and os._exit(0)
+    os.setsid()
+    os.fork() and os._exit(0)
+if how == "fork" and os.fork() == 0:
+    os.setsid()
+test = socket.create_connection(("127.0.0.1", port))
+test.sendall(b"%d\\n" % os.getpid())
+test.recv(1)
+"""
+"""A node that reports to the test, and ends when the test disconnects: the connection closes if it dies."""
+SYSTEM = """
+import os, sys
+from dscheck.recording.processes import Server, prepare
+from dscheck.recording.systems.sqlite import Sqlite
+
+class Mine(Sqlite):
+    has_one_process = False
+
+    def start(self):
+        super().start()
+        node = [sys.executable, "-S", "node.py", os.environ["TEST_PORT"]]
+        shell = ["sh", "-c", 'env -i "$@" plain; true', "sh", *node]
+        for command in (shell, [*node, "daemon"], [*node, "fork"]):
+            self.servers.append(Server(command, self.folder / "node.log"))
+            self.servers[-1].start()
+        prepare([*node, "daemon"])
+        type(self).start = Sqlite.start  # `matrix` makes further instances
+"""
+
+
+def accept(listener: socket.socket, stack: ExitStack) -> tuple[socket.socket, int]:
+    node = stack.enter_context(listener.accept()[0])
+    return node, int(node.recv(99))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "whole_group", "stopped"),
+    [
+        ("record --for 9m", False, False),
+        ("record --for 9m --processes 2", False, True),
+        ("record --for 9m --processes 2", True, False),
+        ("matrix --times 100", True, True),
+    ],
+)
+def test_kill_9_leaves_no_node(command: str, whole_group: bool, stopped: bool, tmp_path: Path) -> None:
+    (tmp_path / "node.py").write_text(NODE)
+    (tmp_path / "mine.py").write_text(SYSTEM)
+    with socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as stack:
+        environment = {**os.environ, "TEST_PORT": str(listener.getsockname()[1]), "TMPDIR": str(tmp_path)}
+        arguments = [sys.executable, "-m", "dscheck", *command.split(), "mine.py"]
+        process = stack.enter_context(
+            subprocess.Popen(arguments, cwd=tmp_path, env=environment, process_group=0)
+        )
+        stack.callback(process.kill)
+        nodes = [accept(listener, stack) for _ in range(5)]
+        if "--processes" in command:
+            history = tmp_path / "sqlite-append-1" / "history.jsonl"
+            assert wait_until(lambda: history.exists() and "client 8" in history.read_text(), FOREVER)
+        everything = descendants(process.pid)
+        for _, pid in nodes if stopped else ():
+            os.kill(pid, signal.SIGSTOP)
+        os.kill(-process.pid if whole_group else process.pid, signal.SIGKILL)
+        assert [node.recv(1) for node, _ in nodes] == [b""] * 5
+    assert wait_until(lambda: not any(map(is_running, everything)), FOREVER)
+
+
+def test_faults_reach_a_node_that_daemonizes(tmp_path: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as stack:
+        server = Server(
+            [sys.executable, "-S", "-c", NODE, listener.getsockname()[1], "daemon"], tmp_path / "log"
+        )
+        stack.callback(server.kill)
+        for end in (server.kill, lambda: server.stop(signal.SIGTERM)):
+            server.start()
+            node, pid = accept(listener, stack)
+            server.wait_until(lambda pid=pid: server.processes == [pid])
+            with server.paused():
+                status = Path(f"/proc/{pid}/status")
+                assert wait_until(lambda status=status: "stopped" in status.read_text(), FOREVER)
+            end()
+            assert (node.recv(1), server.processes) == (b"", [])
+
+
+def test_a_node_that_cannot_start_is_reported(tmp_path: Path) -> None:
+    with pytest.raises(FileNotFoundError, match="missing"):
+        Server([tmp_path / "missing"], tmp_path / "log").start()
+    server = Server(["sh", "-c", "sleep 999 & echo fatal: no port; exit 1"], tmp_path / "log")
+    server.start()
+    with pytest.raises(DscheckError, match="sh ended: fatal: no port"):
+        server.wait_until(lambda: False)
