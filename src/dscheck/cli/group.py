@@ -27,6 +27,8 @@ from dscheck.checker.version import version
 from dscheck.cli.console import prepare, show, silence, tell
 from dscheck.cli.starting import importing
 
+_ARGUMENTS: Final = "dscheck.arguments"
+"""The key in `Context.meta` of the arguments as they were typed."""
 _VERBS: Final = {
     "convert": "Write a history in another format.",
     "explore": "Search a model for what can go wrong.",
@@ -92,6 +94,7 @@ class Dscheck(click.Group):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         prepare()
+        ctx.meta[_ARGUMENTS] = tuple(args)
         with _ending(ctx):
             return super().parse_args(ctx, args)
 
@@ -120,10 +123,12 @@ def _ending(ctx: click.Context) -> Iterator[None]:
     except click.exceptions.Exit:
         raise
     except click.ClickException as error:
-        show((Line("plain", line) for line in _usage(error).rstrip("\n").split("\n")), err=True)
+        show(
+            (Line("plain", line) for line in _redacted(ctx, _usage(error)).rstrip("\n").split("\n")), err=True
+        )
         ctx.exit(error.exit_code)
     except DscheckError as error:
-        show([Line("bad", str(error))], err=True)
+        show([Line("bad", _redacted(ctx, str(error)))], err=True)
         ctx.exit(Verdict.AT_FAULT.exit_code)
     except (KeyboardInterrupt, click.Abort):
         show([Line("plain", "interrupted")], err=True)
@@ -132,11 +137,18 @@ def _ending(ctx: click.Context) -> Iterator[None]:
         silence(sys.stdout)
         if isinstance(error, BrokenPipeError):
             ctx.exit()
-        show([Line("bad", str(error))], err=True)
+        show([Line("bad", _redacted(ctx, str(error)))], err=True)
         ctx.exit(Verdict.AT_FAULT.exit_code)
     except BaseException:
-        _report_bug()
+        _report_bug(ctx)
         ctx.exit(EXIT_BUG)
+
+
+def _redacted(ctx: click.Context, text: str) -> str:
+    """Mask the passwords in the text of an error."""
+    from dscheck.checker.redaction import redact  # only for errors
+
+    return redact(text, (*ctx.meta.get(_ARGUMENTS, ()), *sys.argv[1:]))
 
 
 def _usage(error: click.ClickException) -> str:
@@ -157,12 +169,12 @@ def _colour() -> bool | None:
     return False if os.environ.get("NO_COLOR") else None
 
 
-def _report_bug() -> None:
+def _report_bug(ctx: click.Context) -> None:
     import platform  # only for this
 
-    tell(visible_lines(traceback.format_exc()), err=True)
+    tell(visible_lines(_redacted(ctx, traceback.format_exc())), err=True)
     python = f"Python {platform.python_version()}, {platform.platform()}"
-    command = " ".join(sys.argv)
+    command = _redacted(ctx, " ".join(sys.argv))
     told = [
         Line("plain", ""),
         Line("bad", "This is a bug of dscheck, not of your model."),

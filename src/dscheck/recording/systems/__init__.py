@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
-from urllib.parse import urlsplit
 
 from dscheck.checker.errors import DscheckError
+from dscheck.checker.redaction import redact, redact_command_line
 from dscheck.recording.by_name import class_named
+from dscheck.recording.systems.urls import split
 
 if TYPE_CHECKING:
     from dscheck.recording.systems.sql import Database
@@ -38,17 +39,15 @@ def system_at(target: str) -> tuple[type[System], str]:
 
     Raises DscheckError for what is neither.
     """
-    if "://" not in target:
+    if "://" not in target and (".py" in target or redact(target, [target]) == target or target in SYSTEMS):
         return system_class(target), ""
-    shown = target.rpartition("@")[2]  # without a password
-    try:
-        at = urlsplit(target)
-        at.port  # noqa: B018 - which is looked at only now
-    except ValueError as error:
-        raise DscheckError(f"{shown} is no URL: {error}") from error
-    if at.scheme not in _SCHEMES:
-        raise DscheckError(f"a URL begins with {', '.join(f'{name}://' for name in _SCHEMES)}, not {shown}")
-    return system_class(_SCHEMES[at.scheme]), target
+    redact_command_line(target)
+    scheme = target.partition("://")[0].lower()
+    if "://" not in target or scheme not in _SCHEMES:
+        known = ", ".join(f"{name}://" for name in _SCHEMES)
+        raise DscheckError(f"a URL begins with {known}, not {redact(target, [target])}")
+    split(target)
+    return system_class(_SCHEMES[scheme]), target
 
 
 def database_at(target: str) -> tuple[type[Database], str]:
