@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack, closing
 from itertools import chain, product
 from pathlib import Path
 from typing import Any, Final
@@ -47,12 +48,13 @@ def matrix(
     found = [database_at(target) for target in systems]
     for (database, _), level in product(found, levels):
         database(Path(), level)  # refuses one that it does not have, before anything is played
-    played = (rows(database, times, levels, url) for database, url in found)
     table = Table()
-    for row in chain(modelled.rows(levels) if models else (), *played):
-        if not any(known.system == row.system for known in table.rows):
-            show([Line("plain", ""), Line("heading", row.system), heading(row)], err=is_taken)
-        table.rows.append(row)
-        show([line(row)], err=is_taken)
+    with ExitStack() as servers:  # so that they are cleaned up even if printing fails
+        played = (servers.enter_context(closing(rows(kind, times, levels, url))) for kind, url in found)
+        for row in chain(modelled.rows(levels) if models else (), *played):
+            if not any(known.system == row.system for known in table.rows):
+                show([Line("plain", ""), Line("heading", row.system), heading(row)], err=is_taken)
+            table.rows.append(row)
+            show([line(row)], err=is_taken)
     show([Line("plain", ""), *legend(columns(table.rows))], err=is_taken)
     _outputs.write(table, wanted)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing
+from secrets import token_hex
 from typing import Final
 
 from dscheck.checker.errors import DscheckError
@@ -30,23 +32,25 @@ class _Refused(Exception):  # noqa: N818 - expected, and told
 def play(schedule: Schedule, database: Database, elsewhere: Database) -> Played:
     """What comes of it on a fresh table.  `elsewhere` is a place on the same server that nobody else uses.
 
-    Raises DscheckError if somebody waits for ever.
+    Raises DscheckError if somebody waits for ever, or the server fails for another reason than a conflict.
     """
-    with closing(database.session()) as session, closing(elsewhere.session()) as bystander:
-        for statement in (
-            "DROP TABLE IF EXISTS test",
-            "CREATE TABLE test (id INTEGER PRIMARY KEY, value INTEGER)",
-            "INSERT INTO test VALUES (1, 10), (2, 20)",
-        ):
-            session.run(statement)
-            bystander.run(statement)
+    table, other = (place.qualified(f"dscheck_{token_hex(8)}") for place in (database, elsewhere))
+    with (
+        database.errors_explained(),
+        closing(database.session()) as session,
+        closing(elsewhere.session()) as bystander,
+    ):
+        for owner, name in ((session, table), (bystander, other)):
+            owner.run(f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, value INTEGER)")
+            owner.run(f"INSERT INTO {name} VALUES (1, 10), (2, 20)")
+            session.close()  # a user's server may have few connections
 
         def has_to_wait(steps: Sequence[Future[Rows]], seconds: float) -> bool:
             """Whether one of them is kept waiting: by somebody, as a bystander is not."""
             left = wait(steps, seconds).not_done
             for _ in range(_ANSWERS):
                 if left:
-                    bystander.run("UPDATE test SET value = value + 1")
+                    bystander.run(f"UPDATE {other} SET value = value + 1")
                     left = wait(left, _GLANCE).not_done
             return bool(left)
 
@@ -56,25 +60,36 @@ def play(schedule: Schedule, database: Database, elsewhere: Database) -> Played:
             for player in players.values():
                 waited |= has_to_wait([player.does("")], _WAITS)
             for number, statement in schedule.steps:
-                waited |= has_to_wait([players[number].does(statement)], _WAITS)
+                waited |= has_to_wait([players[number].does(_on(table, statement))], _WAITS)
                 has_to_wait([player.last for player in players.values()], _SETTLES)
             if wait([player.last for player in players.values()], _PATIENCE).not_done:
                 raise DscheckError(f"{database.name} did not end {schedule.name} in {_PATIENCE:.0f} s")
         finally:
             for player in players.values():
                 player.end()
+        for player in players.values():
+            player.given(0)  # raises if it could not even begin
         turns = dict.fromkeys(players, 0)
         rows: dict[int, Rows] = {}
         for step, (number, _) in enumerate(schedule.steps, 1):
             turns[number] += 1
             rows[step] = players[number].given(turns[number])
+        wait([player.last for player in players.values()], _PATIENCE)  # until they have disconnected
+        left = dict(session.run(_on(table, ALL)))
+        session.run(f"DROP TABLE {table}")
+        bystander.run(f"DROP TABLE {other}")
         return Played(
             rows=rows,
             committed=frozenset(number for number, player in players.items() if player.has_committed),
-            left=dict(session.run(ALL)),
+            left=left,
             waited=waited,
             aborted=any(player.is_refused for player in players.values()),
         )
+
+
+def _on(table: str, statement: str) -> str:
+    """Return a statement of a schedule with `table` in place of Hermitage's `test`."""
+    return re.sub(r"\btest\b", table, statement)
 
 
 class _Player:
@@ -97,9 +112,9 @@ class _Player:
         return self.last
 
     def given(self, turn: int) -> Rows:
-        """What a step gave; nothing if the transaction was over by then."""
+        """Return the rows of a step, or none if the transaction was refused; raise any other failure."""
         step = self._steps[turn]
-        return () if step.exception() else step.result()
+        return () if isinstance(step.exception(), _Refused) else step.result()
 
     def _run(self, statement: str) -> Rows:
         if self.is_refused:
@@ -117,10 +132,16 @@ class _Player:
         except (self._session.database.module.Error, NoEffect) as error:
             self.is_refused = True
             self._session.abandon()
+            if not self._session.is_open and self._session.database.url and not isinstance(error, NoEffect):
+                raise  # a connection that is refused or lost has prevented no anomaly
             raise _Refused from error
         return ()
 
     def end(self) -> None:
         """Hang up, once it is done."""
-        self._thread.submit(self._session.close)
+        self._steps.append(self._thread.submit(self._close))
         self._thread.shutdown(wait=False)
+
+    def _close(self) -> Rows:
+        self._session.close()
+        return ()

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import partial
+from threading import Event
 from typing import Any
 
 from dscheck.recording.matrix import page
@@ -43,23 +45,26 @@ class Table:
         return page.page(self.rows)
 
 
-def rows(database: type[Database], times: int, levels: Sequence[str] = (), url: str = "") -> Iterator[Row]:
+def rows(database: type[Database], times: int, levels: Sequence[str] = (), url: str = "") -> Generator[Row]:
     """Play all schedules so many times on each level of a system: all on one server, if it has any.
 
-    The schedules of a level are played at once, each in a place of its own: most of the time is spent waiting
-    for somebody who waits.
+    Schedules are played concurrently, each on tables of its own: most of the time is spent waiting for locks.
     """
     levels = levels or tuple(database.levels)
-    with database.started(levels[0], url) as server, ThreadPoolExecutor(len(SCHEDULES)) as pool:
-        version = server.version()
-        for level in levels:
+    at_once = 1 if url else len(SCHEDULES)  # waiting for a pooler's connection would look like a lock
+    with database.started(levels[0], url) as server, ThreadPoolExecutor(at_once) as pool:
+        version, is_over = server.version(), Event()
 
-            def cell(schedule: Schedule, level: str = level) -> Cell:
-                here, elsewhere = (database.started(level, server.url) for _ in range(2))
-                with here as place, elsewhere as other:
-                    return _cell(schedule, [play(schedule, place, other) for _ in range(times)])
+        def cell(level: str, schedule: Schedule) -> Cell:
+            with server.at_level(level) as place, server.at_level(level) as other:
+                played = [play(schedule, place, other) for _ in range(times) if not is_over.is_set()]
+                return _cell(schedule, played)
 
-            yield Row(version, level, tuple(pool.map(cell, SCHEDULES)))
+        try:
+            for level in levels:
+                yield Row(version, level, tuple(pool.map(partial(cell, level), SCHEDULES)))
+        finally:
+            is_over.set()  # after an error or Ctrl-C, skip the remaining repetitions
 
 
 def _cell(schedule: Schedule, played: Sequence[Played]) -> Cell:

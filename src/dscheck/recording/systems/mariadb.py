@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from contextlib import suppress
 from typing import Any, ClassVar, Final
-from urllib.parse import unquote, urlsplit
 
 from dscheck.recording.processes import Server, free_port, give, prepare, program
+from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.sql import CONNECTIONS, Database
+from dscheck.recording.systems.urls import mariadb_login, split
 
 _REFUSED: Final = frozenset({1213, 1205, 1020})
 """Deadlock, a lock that did not come, a record that has changed: nothing is committed."""
@@ -29,6 +30,7 @@ class MariaDB(Database):
         "START TRANSACTION",
     )
     known_as: ClassVar = {"repeatable-read": "mysql:repeatable-read", _SNAPSHOT: _SNAPSHOT}
+    shares_tables = True
 
     _database: str | None = None
     """Where the tables are, once there is such a place."""
@@ -36,7 +38,9 @@ class MariaDB(Database):
     def start(self) -> None:
         """Make a server of its own, which ends with us; or a database, where there is a URL."""
         if self.room:
-            self.once(f"CREATE DATABASE {self.room}")
+            self.schema = Schema(self.room, self._open, self.module.Error)
+            with self.errors_explained():
+                self.schema.create()
             self._database = self.room
             return
         data, port = self.folder / "data", free_port()
@@ -68,37 +72,59 @@ class MariaDB(Database):
             return True
         return False
 
-    def connect(self, **options: Any) -> Any:
-        at = urlsplit(self.url)
-        level = "repeatable-read" if self.level == _SNAPSHOT else self.level
-        connection = self.module.connect(
+    def _open(self, **options: Any) -> Any:
+        at = split(self.url)
+        is_ours = self.servers and not at.password  # the user's stored password is not for a new server
+        user, password = (at.username or "root", b"") if is_ours else mariadb_login(self.url)
+        return self.module.connect(
             host=at.hostname,
             port=at.port or 3306,
-            user=unquote(at.username or "root"),
-            password=unquote(at.password or ""),
-            database=self._database,
+            user=user,
+            password=password,
             autocommit=True,
             connect_timeout=_PATIENCE,
             ssl_disabled=_PLAIN in at.query,
             **options,
         )
-        cursor = connection.cursor()
-        cursor.execute("SET SESSION sql_mode = 'PIPES_AS_CONCAT'")
-        cursor.execute(f"SET SESSION TRANSACTION ISOLATION LEVEL {level.replace('-', ' ').upper()}")
-        if self.level == _SNAPSHOT:
-            cursor.execute("SET SESSION innodb_snapshot_isolation = 1")
+
+    def connect(self, **options: Any) -> Any:
+        """Connect; unqualified names resolve in the database of the run, never in that of the URL."""
+        level = "repeatable-read" if self.level == _SNAPSHOT else self.level
+        connection = self._open(database=self._database, **options)
+        try:
+            if self.schema:
+                self.require_schema(connection, "SELECT DATABASE()")
+            cursor = connection.cursor()
+            cursor.execute("SET SESSION sql_mode = 'PIPES_AS_CONCAT'")
+            cursor.execute(f"SET SESSION TRANSACTION ISOLATION LEVEL {level.replace('-', ' ').upper()}")
+            if self.level == _SNAPSHOT:
+                cursor.execute("SET SESSION innodb_snapshot_isolation = 1")
+        except BaseException:
+            with suppress(self.module.Error):
+                connection.close()
+            raise
         return connection
 
+    def _drop(self, cursor: Any) -> None:
+        """Drop the database, after ending those of our clients that are still connected."""
+        cursor.execute(
+            "SELECT id FROM information_schema.processlist "
+            f"WHERE db = '{self.room}' AND user = SUBSTRING_INDEX(USER(), '@', 1)"
+        )
+        for (client,) in cursor.fetchall():
+            with suppress(self.module.Error):  # it has left by now
+                cursor.execute(f"KILL {client:d}")
+        cursor.execute("SET SESSION lock_wait_timeout = 10")
+        cursor.execute(f"DROP DATABASE IF EXISTS {self.room}")
+
     def stop(self) -> None:
-        if self.room and self.answers():
-            self._database = None
-            self.once(f"DROP DATABASE IF EXISTS {self.room}")
+        if self.schema:
+            self.schema.drop(self._drop, self.where)
         super().stop()
 
     def version(self) -> str:
-        with self.connect() as connection, connection.cursor() as cursor:
-            cursor.execute("SELECT version()")
-            return f"MariaDB {cursor.fetchone()[0].partition('-')[0]}"
+        [[version]] = self.once("SELECT version()")
+        return f"MariaDB {version.partition('-')[0]}"
 
     def is_refused(self, error: BaseException) -> bool:
         return bool(error.args) and error.args[0] in _REFUSED

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
-from typing import Any, ClassVar, Final
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
+from copy import copy
+from typing import Any, ClassVar, Final, Self
 
 from dscheck.checker.errors import DscheckError
+from dscheck.checker.redaction import redact
+from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.system import NoEffect, Session, System
 
 CONNECTIONS: Final = 1_010
@@ -23,6 +26,22 @@ class Database(System):
     """What stands for a value in a statement."""
     skipping = "FOR UPDATE SKIP LOCKED"
     """How to pass over rows that others have locked; empty once it is known that this cannot be done."""
+    shares_tables: ClassVar[bool] = False
+    """Whether clients of different levels, on different tables, can use one instance without meeting."""
+    schema: Schema | None = None
+    """The schema of this run, on a user's server."""
+
+    def qualified(self, table: str) -> str:
+        """Return the full name of a table of this run."""
+        return f"{self.schema.name}.{table}" if self.schema else table
+
+    def at_level(self, level: str) -> AbstractContextManager[Self]:
+        """Return a place for further tables, on the same server if there is one, with another level."""
+        if not self.shares_tables:
+            return self.started(level, self.url)
+        other = copy(self)
+        other.level = type(self)(self.folder, level).level
+        return nullcontext(other)
 
     def session(self, client: int = 0) -> SqlSession:
         return SqlSession(self)
@@ -39,15 +58,37 @@ class Database(System):
         """Whether COMMIT was answered as if it had worked, though nothing was committed."""
         return False
 
-    def once(self, statement: str) -> None:
-        """Run a statement on a connection of its own.  Raises DscheckError."""
+    @property
+    def where(self) -> str:
+        """Its name and address for messages, without the password."""
+        return f"{self.name} at {redact(self.url, [self.url])}" if self.url else self.name
+
+    @contextmanager
+    def errors_explained(self) -> Iterator[None]:
+        """Turn an error of the driver into a DscheckError that names the server."""
         try:
-            with closing(self.connect()) as connection:
-                connection.cursor().execute(statement)
-        except self.module.Error as error:
-            told = str(error).strip().splitlines() or [type(error).__name__]
-            place = self.url.rpartition("@")[2]  # without a password
-            raise DscheckError(f"{self.name} at {place}: {told[0]}") from error
+            yield
+        except (self.module.Error, NoEffect) as error:
+            lines = redact(str(error), [self.url]).strip().splitlines() or [type(error).__name__]
+            raise DscheckError(f"{self.where}: {lines[0]}") from None  # the cause is not redacted
+
+    def once(self, statement: str) -> list[tuple[Any, ...]]:
+        """Run a statement on a connection of its own, and return its rows.  Raises DscheckError."""
+        with self.errors_explained(), closing(self.connect()) as connection:
+            cursor = connection.cursor()
+            cursor.execute(statement)
+            return list(cursor.fetchall()) if cursor.description else []
+
+    def require_schema(self, connection: Any, query: str) -> None:
+        """Close a connection and raise DscheckError unless `query` returns the schema of this run."""
+        cursor = connection.cursor()
+        cursor.execute(query)
+        if (found := cursor.fetchone()[0]) != self.room:
+            connection.close()
+            raise DscheckError(
+                f"{self.where}: a new connection is in the schema {found}, not in {self.room}; "
+                "use a URL that always leads to the same server and database"
+            )
 
     def answers(self, node: int = 0) -> bool:
         with suppress(self.module.Error):
@@ -63,6 +104,9 @@ class SqlSession(Session):
         self.database = database
         self._connection: Any = None
         self._cursor: Any = None
+        self._registers, self._elements, self._jobs, self._records = map(
+            database.qualified, ("registers", "elements", "jobs", "records")
+        )
 
     @property
     def errors(self) -> tuple[type[BaseException], ...]:
@@ -130,13 +174,13 @@ class SqlSession(Session):
             self._connection = None
 
     def prepare(self) -> None:
-        self.run("CREATE TABLE registers (id INTEGER PRIMARY KEY, value INTEGER)")
-        self.run("CREATE TABLE elements (element INTEGER PRIMARY KEY)")
-        self.run("CREATE TABLE jobs (id INTEGER PRIMARY KEY)")
-        self.run("CREATE TABLE records (place INTEGER, value INTEGER)")
-        self.run("CREATE INDEX places ON records (place)")
+        self.run(f"CREATE TABLE {self._registers} (id INTEGER PRIMARY KEY, value INTEGER)")
+        self.run(f"CREATE TABLE {self._elements} (element INTEGER PRIMARY KEY)")
+        self.run(f"CREATE TABLE {self._jobs} (id INTEGER PRIMARY KEY)")
+        self.run(f"CREATE TABLE {self._records} (place INTEGER, value INTEGER)")
+        self.run(f"CREATE INDEX places ON {self._records} (place)")
         try:
-            self.run(f"SELECT id FROM jobs {self.database.skipping}")
+            self.run(f"SELECT id FROM {self._jobs} {self.database.skipping}")
         except self.errors:
             self.database.skipping = ""
 
@@ -144,12 +188,12 @@ class SqlSession(Session):
         self.run(f"INSERT INTO {table} VALUES " + ", ".join(f"({key}, {values})" for key in keys))
 
     def read(self, key: int) -> int | None:
-        [[value]] = self.run("SELECT value FROM registers WHERE id = ?", key)
+        [[value]] = self.run(f"SELECT value FROM {self._registers} WHERE id = ?", key)
         found: int | None = value
         return found
 
     def write(self, key: int, value: int) -> None:
-        self.run("UPDATE registers SET value = ? WHERE id = ?", value, key)
+        self.run(f"UPDATE {self._registers} SET value = ? WHERE id = ?", value, key)
 
     def cas(self, key: int, old: int | None, new: int) -> bool:
         is_there = self.read(key) == old
@@ -158,27 +202,29 @@ class SqlSession(Session):
         return is_there
 
     def add(self, element: int) -> None:
-        self.run("INSERT INTO elements VALUES (?)", element)
+        self.run(f"INSERT INTO {self._elements} VALUES (?)", element)
 
     def elements(self) -> list[int]:
-        return [element for (element,) in self.run("SELECT element FROM elements")]
+        return [element for (element,) in self.run(f"SELECT element FROM {self._elements}")]
 
     def enqueue(self, job: int) -> None:
-        self.run("INSERT INTO jobs VALUES (?)", job)
+        self.run(f"INSERT INTO {self._jobs} VALUES (?)", job)
 
     def dequeue(self) -> int | None:
-        found = self.run(f"SELECT id FROM jobs ORDER BY id LIMIT 1 {self.database.skipping}")
-        if not found and self.run("SELECT id FROM jobs LIMIT 1"):
+        found = self.run(f"SELECT id FROM {self._jobs} ORDER BY id LIMIT 1 {self.database.skipping}")
+        if not found and self.run(f"SELECT id FROM {self._jobs} LIMIT 1"):
             raise NoEffect("others are taking what is there")
         for (job,) in found:
-            self.run("DELETE FROM jobs WHERE id = ?", job)
+            self.run(f"DELETE FROM {self._jobs} WHERE id = ?", job)
         return found[0][0] if found else None
 
     def send(self, value: int) -> int:
         """Who reads the same offset as somebody else puts his record into the same place."""
         place = self.increment(0)
-        self.run("INSERT INTO records VALUES (?, ?)", place, value)
+        self.run(f"INSERT INTO {self._records} VALUES (?, ?)", place, value)
         return place
 
     def poll(self, after: int) -> list[tuple[int, int]]:
-        return self.run("SELECT place, value FROM records WHERE place > ? ORDER BY place LIMIT 20", after)
+        return self.run(
+            f"SELECT place, value FROM {self._records} WHERE place > ? ORDER BY place LIMIT 20", after
+        )
