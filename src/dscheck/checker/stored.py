@@ -93,6 +93,7 @@ HISTORY: Final = Format("history", "a history")
 RESULT: Final = Format("result", "a saved result", version=2, oldest=2)
 PROOF: Final = Format("proof", "a saved proof")
 VERIFICATION: Final = Format("verification", "a saved verification")
+RUN: Final = Format("run", "the description of a run")
 SWEEP: Final = Format("sweep", "a sweep table")
 
 

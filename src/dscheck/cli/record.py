@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -15,6 +14,7 @@ import click
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.importing import blaming
 from dscheck.checker.line import Line
+from dscheck.checker.stored import RUN
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option
 from dscheck.cli.options import seconds as duration
@@ -154,7 +154,7 @@ def record(
     show([Line("note", f"recorded: {history}")], err=True)
     if not verify:
         return
-    level = json.loads(history.with_name("run.json").read_text("utf-8"))["level"]
+    level = RUN.read(history.with_name("run.json"), {"level": str}, "record again")["level"]
     result = _judged(history.parent, run.workload.asks, system.known_as.get(level, f"{system.name}:{level}"))
     write_text(history.with_name("verdict.json"), as_json(result))
     page = history.with_name("page.html")

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import inspect
+import json
 import os
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from importlib import import_module
 from itertools import pairwise
 from pathlib import Path
@@ -12,6 +14,7 @@ from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 from dscheck.checker.amounts import plural
+from dscheck.checker.stored import RUN
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.files import head, seekable
 from dscheck.histories.history import History
@@ -173,6 +176,13 @@ def _files(sources: Iterable[Source]) -> list[Path]:
     return found
 
 
+def _check_run_version(file: Path) -> None:
+    """Refuse a run folder of a newer format.  A damaged or foreign `run.json` does not affect the history."""
+    with suppress(OSError, ValueError, RecursionError, KeyError, TypeError):
+        if str(schema := json.loads(file.read_bytes())["schema"]).startswith(f"dscheck.{RUN.name}/"):
+            RUN.check(schema, file)
+
+
 def _without_others(paths: Sequence[Path]) -> tuple[Sequence[Path], Sequence[Path]]:
     """The files of a history, and others beside them: of those, no format knows any that ends like them.
 
@@ -184,6 +194,8 @@ def _without_others(paths: Sequence[Path]) -> tuple[Sequence[Path], Sequence[Pat
     if len(runs) > 1:
         told = f"{runs[0]} and {runs[1]} are two runs"
         raise HistoryError(told, fix="judge one at a time")
+    for run in runs:
+        _check_run_version(run / _RUN)
     if whole := [path for path in paths if path.name in _WHOLE]:
         return whole, [path for path in paths if path not in whole and not runs]
     kinds = {path.suffix: False for path in paths}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
 from random import Random
@@ -14,6 +14,7 @@ from time import monotonic, sleep
 from typing import Any, Final
 
 from dscheck.checker.errors import DscheckError
+from dscheck.checker.stored import RUN
 from dscheck.histories.recorder import Recorder, SharedRecorder
 from dscheck.recording.clients import Processes, Threads
 from dscheck.recording.faults import FAILOVER, POWER, SLOW, happen, network_for, require_servers
@@ -41,7 +42,7 @@ class Run:
     database: type[System]
     workload: Workload
     level: str = ""
-    url: str = ""
+    url: str = field(default="", repr=False)  # it may have a password
     seconds: float = 5.0
     clients: int = 8
     processes: int = 1
@@ -80,12 +81,11 @@ class Run:
             with closing(database.session()) as session, _explained(session, folder, told):
                 self.workload.prepare(session)
                 history = self._drive(database, session, folder)
-                about = {"system": version, "nodes": nodes, "network": network.about}
+                about = {"schema": RUN.schema, "system": version, "nodes": nodes, "network": network.about}
                 about |= {"level": database.level, **self._about()}
                 (folder / "run.json").write_text(json.dumps(about, indent=2) + "\n", "utf-8")
             if not database.answers():
-                left = f", and still has our {database.room}" if database.room else ": its log may say why"
-                told(f"{version} does not answer any more{left}")
+                told(f"{version} does not answer any more{'' if database.room else ': its log may say why'}")
         return history
 
     def _require_possible(self) -> None:
