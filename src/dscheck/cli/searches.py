@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from queue import SimpleQueue
 from typing import Any, Final
 
 from dscheck.checker.amounts import duration, listed
@@ -150,7 +151,26 @@ def searched(
         searches = Elsewhere(machines) if machines else Here(jobs)
         yield table.heading()
         with ThreadPoolExecutor(jobs) as pool, closing(searches):
-            yield from map(table.add, pool.map(partial(_result, searches, asked, into), table.cells))
+            try:
+                yield from map(
+                    table.add, _in_order(pool, partial(_result, searches, asked, into), table.cells)
+                )
+            finally:
+                pool.shutdown(wait=False, cancel_futures=True)
+
+
+def _in_order(
+    pool: ThreadPoolExecutor, search: Callable[[Cell], Any], cells: Sequence[Cell]
+) -> Iterator[Any]:
+    """As `pool.map`, but safe to interrupt.
+
+    Ctrl-C while waiting for a future can leave its lock held, which blocks its worker forever.  So the caller
+    waits on a SimpleQueue, and touches a future only after its worker is done with it.
+    """
+    finished: list[SimpleQueue[Future[Any]]] = [SimpleQueue() for _ in cells]
+    for cell, queue in zip(cells, finished, strict=True):
+        pool.submit(search, cell).add_done_callback(queue.put)
+    return (queue.get().result() for queue in finished)
 
 
 def _result(searches: Here | Elsewhere, asked: Sequence[str], into: Path | None, cell: Cell) -> Any:
