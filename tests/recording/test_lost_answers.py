@@ -51,7 +51,8 @@ def system(request: pytest.FixtureRequest) -> Iterator[System]:
         yield started
 
 
-def test_what_is_told_is_known(system: System) -> None:
+def test_what_is_told_is_known(system: System, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dscheck.recording.systems.system.PATIENCE", 30)  # only the proxy loses replies
     server = lead_through(system, 0)
     with Recorder(no_effect=NoEffect) as recorder, Proxy(server) as proxy:
         lead_through(system, proxy.port)

@@ -98,7 +98,7 @@ def dump(server: Database) -> str:
 
 def url_of(server: Database, user: str = "") -> str:
     url = server.url.replace("/?", "/dscheck?")  # MariaDB's database with the user's tables
-    return re.sub(r"//\w+@", f"//{user}@", url) if user else url
+    return re.sub(r"//\w+:?@", f"//{user}@", url) if user else url
 
 
 def guest(server: Database) -> str:
@@ -145,6 +145,7 @@ def test_behind_pgbouncer_nothing_is_touched_or_leaked(theirs: Database, setting
         for _ in range(20):  # each holds another server connection of the pool
             other = others.enter_context(closing(theirs.module.connect(url)))
             assert other.execute("SHOW search_path").fetchall() == [('"$user", public',)]
+            assert other.execute("SHOW application_name").fetchall() == [("",)]
             assert other.execute("SELECT name FROM pg_prepared_statements").fetchall() == []
 
 
@@ -212,6 +213,17 @@ def test_the_schema_is_dropped_with_no_connection_to_spare_and_a_client_stuck(th
 def test_the_schema_is_dropped_after_its_connection_broke(theirs: Database) -> None:
     with type(theirs).started(url=url_of(theirs)) as ours:
         ours.schema.connection.close()
+
+
+@only_postgres
+def test_a_schema_left_behind_is_named(theirs: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dscheck.recording.systems.schema._PATIENCE", 0)
+    monkeypatch.setattr(type(theirs), "_drop", lambda _, cursor: cursor.execute("SELECT 1 / 0"))
+    for status, *command in ((0, "record", "--for", "0.01s", "--verify"), (4, "matrix", "--times", 1)):
+        done = dscheck(*command, theirs.url, "--isolation", "serializable")
+        [left] = re.findall(r"the schema (\w+) is left behind", done.output)
+        theirs.once(f"DROP SCHEMA {left} CASCADE")
+        assert done.exit_code == status, done.output
 
 
 @both

@@ -19,12 +19,15 @@ from dscheck.histories.recorder import Recorder, SharedRecorder
 from dscheck.recording.clients import Processes, Threads
 from dscheck.recording.faults import FAILOVER, POWER, SLOW, happen, network_for, require_servers
 from dscheck.recording.processes import wait_until
+from dscheck.recording.systems.schema import SchemaLeftError
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import name_of
 from dscheck.recording.workloads.workload import Client, Progress, Workload, shared
 
 HISTORY: Final = "history.jsonl"
 """The file of a run's folder that is judged."""
+_ABOUT: Final = "run.json"
+"""The description of a run, written last."""
 _PATIENCE: Final = 10.0
 """Seconds within which a client ends after the run."""
 _HEALS: Final = 20.0
@@ -68,6 +71,7 @@ class Run:
         with (
             closing(network_for(self.faults, self.database, nodes)) as network,
             _new_folder(into, numbered) as folder,
+            _kept_if_complete(folder, told),
             self.database.started(
                 self.level, self.url, folder, network, has_disk=POWER in self.faults, syncs=syncs
             ) as database,
@@ -80,13 +84,13 @@ class Run:
                 told(network.about)
             with closing(database.session()) as session, _explained(session, folder, told):
                 self.workload.prepare(session)
-                history = self._drive(database, session, folder)
+                self._drive(database, session, folder)
                 about = {"schema": RUN.schema, "system": version, "nodes": nodes, "network": network.about}
                 about |= {"level": database.level, **self._about()}
-                (folder / "run.json").write_text(json.dumps(about, indent=2) + "\n", "utf-8")
+                (folder / _ABOUT).write_text(json.dumps(about, indent=2) + "\n", "utf-8")
             if not database.answers():
                 told(f"{version} does not answer any more{'' if database.room else ': its log may say why'}")
-        return history
+        return folder / HISTORY
 
     def _require_possible(self) -> None:
         if (needs := self.workload.needs) not in self.database.offers:
@@ -105,7 +109,7 @@ class Run:
         own = ("clients", "processes", "rate", "seconds", "seed", "faults")
         return load | {name: getattr(self, name) for name in own}
 
-    def _drive(self, database: System, session: Session, folder: Path) -> Path:
+    def _drive(self, database: System, session: Session, folder: Path) -> None:
         """Let the clients do their work, and faults happen, until the time is over."""
         progress, common, is_alone = shared(Progress), count(1), self.processes == 1
         header: Mapping[str, Any] = self.workload.header
@@ -145,7 +149,6 @@ class Run:
                 last.end(_HEALS + _PATIENCE)
         if failure := clients.failure or last.failure:
             raise failure
-        return folder / HISTORY
 
     def _wait_for_work(self, progress: Progress, clients: Threads | Processes) -> None:
         """A system that does not work has no faults.  Raises DscheckError if nobody could do anything."""
@@ -204,6 +207,17 @@ def _new_folder(wanted: Path, numbered: bool) -> Iterator[Path]:
     finally:
         with suppress(OSError):  # there is something in it
             folder.rmdir()
+
+
+@contextmanager
+def _kept_if_complete(folder: Path, report: Callable[[str], None]) -> Iterator[None]:
+    """Report a schema that is left behind without failing a run that was recorded to its end."""
+    try:
+        yield
+    except SchemaLeftError as error:
+        if not (folder / _ABOUT).exists():
+            raise
+        report(str(error))
 
 
 @contextmanager

@@ -59,7 +59,7 @@ class MariaDB(Database):
             # without syncs, what was committed still outlives a crash of the server
             f"--innodb-flush-log-at-trx-commit={1 if self.syncs else 2}",
         ]
-        self.url = f"mysql://root@127.0.0.1:{self.network.hosts[0].reached_at(port)}/?{_PLAIN}"
+        self.url = f"mysql://root:@127.0.0.1:{self.network.hosts[0].reached_at(port)}/?{_PLAIN}"
         server = program("mariadbd", "usr/sbin", package="mariadb-server")
         self.servers = [Server([server, *own, *options], self.folder / "mariadb.log", user="mysql")]
         self.restart()
@@ -74,8 +74,7 @@ class MariaDB(Database):
 
     def _open(self, **options: Any) -> Any:
         at = split(self.url)
-        is_ours = self.servers and not at.password  # the user's stored password is not for a new server
-        user, password = (at.username or "root", b"") if is_ours else mariadb_login(self.url)
+        user, password = mariadb_login(self.url)
         return self.module.connect(
             host=at.hostname,
             port=at.port or 3306,

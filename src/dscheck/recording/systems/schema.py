@@ -13,6 +13,10 @@ _PATIENCE: Final = 15.0
 """Seconds for which a failed DROP is retried."""
 
 
+class SchemaLeftError(DscheckError):
+    """The schema of a run could not be dropped."""
+
+
 class Schema:
     """A schema (in MariaDB, a database) that is dropped only if this object created it.
 
@@ -39,7 +43,7 @@ class Schema:
             raise
 
     def drop(self, drop: Callable[[Any], None], where: str) -> None:
-        """Call `drop` with a cursor if the schema is ours.  Raises DscheckError if it is left behind."""
+        """Call `drop` with a cursor if the schema is ours.  Raises SchemaLeftError if that fails."""
         errors: list[Exception] = []
 
         def is_gone() -> bool:
@@ -58,4 +62,4 @@ class Schema:
 
         if not is_gone() and not wait_until(is_gone, _PATIENCE, pause=0.5):
             why = str(errors[-1]).strip().partition("\n")[0]
-            raise DscheckError(f"{where}: the schema {self.name} is left behind; drop it by hand ({why})")
+            raise SchemaLeftError(f"{where}: the schema {self.name} is left behind; drop it by hand ({why})")

@@ -41,11 +41,12 @@ def mariadb_login(url: str) -> tuple[str, bytes]:
     """Return user and password: from the URL, else from ~/.my.cnf, else root and MYSQL_PWD."""
     at = split(url)
     query = dict(pair.partition("=")[::2] for pair in at.query.split("&"))
-    user, password = at.username or query.get("user"), at.password or query.get("password")
-    file = {} if user and password else _client_options(Path(os.path.expanduser("~/.my.cnf")))
+    user = at.username or query.get("user")
+    password = query.get("password") if at.password is None else at.password  # `root:@host` says: none
+    file = {} if user and password is not None else _client_options(Path(os.path.expanduser("~/.my.cnf")))
     fallback = os.fsencode(file.get("password", os.environ.get("MYSQL_PWD", "")))
     name = unquote(user) if user else file.get("user", "root")
-    return name, unquote_to_bytes(os.fsencode(password)) if password else fallback
+    return name, fallback if password is None else unquote_to_bytes(os.fsencode(password))
 
 
 def _client_options(path: Path) -> dict[str, str]:
