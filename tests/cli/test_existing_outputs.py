@@ -40,6 +40,21 @@ USER_FILES = {
     "diagram": b"sequenceDiagram\n    participant Alice\n",
     "graph": b"digraph states {\n  a -> b\n}\n",
 }
+MODEL = """\
+from dscheck import Model, action, always, param, var
+
+class Mine(Model):
+    force: int = param(2, "newtons")
+    x: int = var(0)
+
+    @action
+    def push(self):
+        self.x = self.force
+
+    @always
+    def small(self):
+        return self.x < 3
+"""
 ENQUEUE = "# @object atomic-queue\n[1] call add(%d)\n[1] return\n"
 SOURCES = {
     **dict.fromkeys(("limo", "polylin"), ENQUEUE),
@@ -69,16 +84,16 @@ def assert_refused(command: str) -> None:
     assert {path: path.read_bytes() for path in Path().iterdir()} == before
 
 
+def slow_except(cases, *quick):
+    return [pytest.param(case, marks=[] if case in quick else [pytest.mark.slow]) for case in cases]
+
+
 def backups() -> list[bytes]:
     return [path.read_bytes() for path in sorted(Path().glob(".*.bak"))]
 
 
 @pytest.mark.parametrize(
-    "command",
-    [
-        pytest.param(command, marks=[pytest.mark.slow] if command.startswith(("sweep", "matrix")) else [])
-        for command in OPTIONS
-    ],
+    "command", slow_except(OPTIONS, BROKEN, "verify client1.jsonl", "stats client1.jsonl")
 )
 def test_each_option_refuses_a_history_and_replaces_its_own_output(command: str) -> None:
     if command.startswith("replay"):
@@ -98,7 +113,7 @@ def test_each_option_refuses_a_history_and_replaces_its_own_output(command: str)
     assert backups() == []
 
 
-@pytest.mark.parametrize("kind", USER_FILES)
+@pytest.mark.parametrize("kind", slow_except(USER_FILES, "history"))
 def test_user_files_are_refused(kind: str) -> None:
     Path("mine").write_bytes(USER_FILES[kind])
     Path("link").symlink_to("mine")
@@ -108,6 +123,15 @@ def test_user_files_are_refused(kind: str) -> None:
     for known in formats():
         if known.writes:
             assert_refused(f"convert client1.jsonl link --to {known.name}")
+
+
+def test_a_model_keeps_its_parameter_named_force() -> None:
+    Path("mine.py").write_text(MODEL, "utf-8")
+    command = "explore ./mine.py --force 3 --json client2.jsonl"
+    assert "use --dscheck-force to replace it" in run(command).stderr
+    assert Path("client2.jsonl").read_text("utf-8") == READ
+    assert run(f"{command} --dscheck-force").exit_code == 1
+    assert '"force": 3' in Path("client2.jsonl").read_text("utf-8")
 
 
 def test_a_forgotten_target_is_refused() -> None:
@@ -138,7 +162,9 @@ def test_an_empty_file_is_replaced(command: str) -> None:
     assert backups() == []
 
 
-@pytest.mark.parametrize("name", [known.name for known in formats() if known.writes])
+@pytest.mark.parametrize(
+    "name", slow_except([known.name for known in formats() if known.writes], "jsonl", "csv")
+)
 def test_converting_again_keeps_each_old_content_once(name: str) -> None:
     source = SOURCES.get(name, WRITE.replace('"argument": 1', '"argument": %d'))
     written, warned = [], []

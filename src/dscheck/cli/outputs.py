@@ -14,13 +14,12 @@ from dscheck.checker.files import is_stream
 from dscheck.checker.line import Line, visible_lines
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import option
-from dscheck.cli.writing import check_place, check_replaceable, is_stdout, write_text
+from dscheck.cli.writing import FORCE, check_place, check_replaceable, is_stdout, write_text
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 _PREFIX: Final = "output_"
 """Before the name of an output, so that none is mistaken for another argument."""
-_FORCE: Final = f"{_PREFIX}force"
 
 
 class Output(NamedTuple):
@@ -74,7 +73,7 @@ class Outputs:
     def __call__(self, function: F) -> F:
         kind = click.Path(dir_okay=False, path_type=Path)
         force = "Replace files that dscheck did not write."
-        function = option("Output", _FORCE, "--force", is_flag=True, help=force)(function)
+        function = option("Output", FORCE, "--force", is_flag=True, help=force)(function)
         for output in reversed(self._outputs):
             names = (f"{_PREFIX}{output.name}", f"--{output.name}")
             function = option("Output", *names, type=kind, metavar="FILE", help=output.help)(function)
@@ -86,7 +85,7 @@ class Outputs:
         A place that cannot be written to is refused at once, and so is what is read (see `check_place`).
         Without `--force`, so is an existing file that is not an earlier output of the same option.
         """
-        force = options.pop(_FORCE, False)
+        force = options.pop(FORCE, False)
         given = {output.name: options.pop(_PREFIX + output.name) for output in self._outputs}
         wanted = {name: file for name, file in given.items() if file is not None}
         taken: dict[str, str] = {}

@@ -17,6 +17,8 @@ from dscheck.cli.console import tell
 from dscheck.cli.signatures import may_be_own
 
 STDOUT: Final = Path("-")
+FORCE: Final = "output_force"
+"""The argument name of the option `--force`."""
 Identity = tuple[int, int]
 """Device and number: what a file is, whatever it is called."""
 
@@ -60,8 +62,14 @@ def check_replaceable(file: Path, hint: str, kind: str) -> None:
         fault = f"is not {kind} output of dscheck"
     except OSError as error:
         fault = f"cannot be read ({error.strerror})"
-    fix = "Name another output file, or use --force to replace it."
+    fix = f"Name another output file, or use {_force_flag()} to replace it."
     raise click.BadParameter(f"{file} exists and {fault}; nothing was written. {fix}", param_hint=hint)
+
+
+def _force_flag() -> str:
+    """The spelling of `--force` in this command: a parameter of the model may have taken that name."""
+    ctx = click.get_current_context()
+    return next((one.opts[0] for one in ctx.command.get_params(ctx) if one.name == FORCE), "--force")
 
 
 def _obstacle(file: Path, inputs: Iterable[Path]) -> str:
