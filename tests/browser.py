@@ -14,11 +14,12 @@ from PIL import Image
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 
-needs_browser = pytest.mark.skipif(
-    CHROMIUM is None and not os.environ.get("DSCHECK_BROWSER"),
-    reason="there is no Chromium to draw the page with (set DSCHECK_BROWSER=1 to fail instead)",
-)
-"""Marks a test that looks at a page; .ci/run sets DSCHECK_BROWSER, so that nothing is skipped there."""
+
+def needs_browser(test):
+    """Mark a test that renders a page; .ci/run sets DSCHECK_BROWSER, so that nothing is skipped there."""
+    is_missing = CHROMIUM is None and not os.environ.get("DSCHECK_BROWSER")
+    reason = "Chromium is not installed (set DSCHECK_BROWSER=1 to fail instead)"
+    return pytest.mark.slow(pytest.mark.skipif(is_missing, reason=reason)(test))
 
 
 def screenshot(page: str, folder: Path, *, dark: bool = False, size: tuple[int, int] = (1200, 900)) -> Pixels:

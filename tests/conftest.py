@@ -1,17 +1,15 @@
-"""What holds for all tests.
+"""Settings for all tests.
 
-They run in a process for each core.  Those of files that are named run in this one, where a debugger works.
-A run tries a tenth of the examples, drawn or enumerated, unless it is `pytest --thorough`.
+Tests run in one process per core; tests of files that are named run in this process, where a debugger works.
+Without `--thorough`, a run tries a tenth of the generated examples, one case in N of a test marked
+`sampled(N)`, and no test marked `slow`, `server` or `cluster`.
 
-Hypothesis draws the same examples in every run, so that a red test is red for everybody.
+Hypothesis generates the same examples in every run, so a failure is reproducible.  To look for new ones:
 
     HYPOTHESIS_PROFILE=search pytest tests/differential/test_random_models.py
 
-looks for new ones instead, many more of them.
-
-Another version of Hypothesis draws other examples, and some take long.  So a test draws no more once it has
-worked for long, and the end of the report says which did so.  One that hangs in a single example is ended
-by pytest-timeout, after its traceback was shown.
+Another version of Hypothesis generates other examples, and some take long.  So a test skips its remaining
+examples after `PATIENCE`, and the summary says so.  pytest-timeout ends a test that hangs.
 """
 
 from __future__ import annotations
@@ -19,6 +17,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import wraps
@@ -51,7 +50,7 @@ PASSED_OVER = "passed over"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--thorough", action="store_true", help="try every example, not a tenth of them")
+    parser.addoption("--thorough", action="store_true", help="run every test, with all its examples")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -62,10 +61,15 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if config.getoption("thorough"):
         return
+    cases: Counter[str] = Counter()
     for item in items:
-        for name in THOROUGH_ONLY:
-            if item.get_closest_marker(name):
-                item.add_marker(pytest.mark.skip(reason=f"marked {name}: `pytest --thorough` runs it"))
+        marks = [name for name in THOROUGH_ONLY if item.get_closest_marker(name)]
+        if not marks and (sampled := item.get_closest_marker("sampled")):
+            test = item.nodeid.partition("[")[0]
+            marks = ["sampled"] if cases[test] % sampled.args[0] else []
+            cases[test] += 1
+        if marks:
+            item.add_marker(pytest.mark.skip(reason=f"marked {marks[0]}: `pytest --thorough` runs it"))
 
 
 def pytest_collection_finish() -> None:
@@ -132,4 +136,4 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
                 if name == PASSED_OVER:
                     terminalreporter.write_line(f"{report.nodeid} worked for {PATIENCE:.0f} s {text}")
     if settings().max_examples < settings.get_profile("thorough").max_examples:
-        terminalreporter.write_line("A tenth of all examples was tried; `pytest --thorough` tries every one.")
+        terminalreporter.write_line("This was the quick selection; `pytest --thorough` runs every test.")

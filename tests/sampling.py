@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TypeVar
 
-import pytest
 from hypothesis import settings
 
 T = TypeVar("T")
@@ -14,9 +13,6 @@ T = TypeVar("T")
 _EXAMPLES = settings().max_examples
 """What Hypothesis draws for a test that says nothing: 5, or 50; many more in a search for new ones."""
 _ARE_FEW = settings.get_profile("thorough").max_examples > _EXAMPLES
-
-large = pytest.mark.skipif(_ARE_FEW, reason="it takes seconds; `pytest --thorough` runs it")
-"""Marks a test of one big example."""
 
 
 def share(count: int) -> int:

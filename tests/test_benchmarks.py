@@ -15,7 +15,6 @@ import pytest
 
 from dscheck import explore, models, require
 from house import ROOT
-from sampling import large
 
 
 @pytest.fixture(autouse=True)
@@ -46,6 +45,7 @@ def test_promela_has_every_step_of_everyone() -> None:
     assert text.count("{") == text.count("}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "sizes", "states", "transitions"),
     [
@@ -76,6 +76,7 @@ def test_contestants_agree(
     assert sum(f" {states:,} " in line for line in printed) == len(standings)
 
 
+@pytest.mark.slow
 def test_the_properties_of_our_models_are_awake() -> None:
     from benchmarks.explore.models.philosophers import Philosopher, Philosophers
     from benchmarks.explore.models.ring_election import Bid, RingElection, Station
@@ -111,6 +112,7 @@ def test_the_properties_of_our_models_are_awake() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_unequal_counts_are_said_and_still_known() -> None:
     from benchmarks.explore import contest, report, spaces, suite
     from benchmarks.explore.contest import Contest, Contestant, Facts
@@ -129,6 +131,7 @@ def test_unequal_counts_are_said_and_still_known() -> None:
         contest.hold(Contest("race", "", [wrong], unequal="for a reason"), 1, quiet)
 
 
+@pytest.mark.slow
 def test_who_is_missing_is_said(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from benchmarks.explore import contest, report, spaces, suite
     from benchmarks.explore.peers.spin import Spin
@@ -157,6 +160,7 @@ def tool(folder: Path, name: str, script: str) -> None:
     (folder / name).chmod(0o755)
 
 
+@pytest.mark.slow
 def test_tlc_is_asked_and_understood(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from benchmarks.explore import contest, spaces, suite
     from benchmarks.explore.peers.tlc import Tlc
@@ -189,6 +193,7 @@ print("1146 states generated, 288 distinct states found, 0 states left on queue.
         contest.hold(suite.visit(spaces.philosophers(4), [tlc]), 1, quiet)
 
 
+@pytest.mark.slow
 def test_stateright_is_built_and_understood(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from benchmarks.explore import contest, spaces, suite
     from benchmarks.explore.peers.stateright import Stateright
@@ -296,6 +301,7 @@ def test_targets_are_about_what_the_suite_measures() -> None:
     assert not TARGETS[0].is_met(0.41)
 
 
+@pytest.mark.slow
 def test_operations_are_measured() -> None:
     """And with the whole history in the state there are as many states as Stateright finds, and one."""
     command = [sys.executable, "-m", "benchmarks.explore.operations", "--quick"]
@@ -304,6 +310,7 @@ def test_operations_are_measured() -> None:
     assert counts[0] == "4,244"
 
 
+@pytest.mark.slow
 def test_histories_are_judged_as_they_must(tmp_path: Path) -> None:
     """A job in a process of its own says what it cost; peers read the same history."""
     command = [sys.executable, "-m", "benchmarks.verify.child", "register-1-20-1k"]
@@ -340,7 +347,7 @@ def test_a_missed_target_is_said() -> None:
     assert "MISSED" in printed
 
 
-@large
+@pytest.mark.slow
 def test_sets_of_states_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     """Every way, order and peer finds the same states; that a contest was held is the proof."""
     from benchmarks.symbolic import jobs, report
@@ -357,7 +364,7 @@ def test_sets_of_states_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     assert without.absent == ("oxidd takes no part: it is not installed (pip install oxidd)",)
 
 
-@large
+@pytest.mark.slow
 def test_a_history_from_a_pipe_is_judged_in_pieces() -> None:
     from benchmarks.process import call
 
@@ -385,6 +392,7 @@ def test_force_brings_together_what_belongs_together() -> None:
     assert sum(spans) < 3 * len(edges)
 
 
+@pytest.mark.slow
 def test_the_traffic_of_a_cluster_is_counted() -> None:
     from benchmarks.cluster import traffic
 

@@ -26,9 +26,18 @@ from dscheck.checker.catalogue import model_class, names
 from house import ROOT, files
 
 DOCUMENTS = [ROOT / "README.md", *files(".md", "docs")]
+SLOW = {
+    *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
+    *("record", "record-your-own", "beside-elle", "symbolic"),
+}
 
 
-@pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
+def case(document: Path):
+    marks = [pytest.mark.slow] if document.stem in SLOW else []
+    return pytest.param(document, id=str(document.relative_to(ROOT)), marks=marks)
+
+
+@pytest.mark.parametrize("document", [case(document) for document in DOCUMENTS])
 def test_examples_are_true(document: Path, tmp_path: Path) -> None:
     with importing_from(tmp_path):
         session = Session(document, tmp_path)
@@ -72,6 +81,7 @@ def test_readme_shows_what_matters() -> None:
     assert len(text.splitlines()) <= 150
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("picture", files(".svg", "docs"), ids=lambda path: path.stem)
 def test_pictures_are_what_comes_out(picture: Path, tmp_path: Path) -> None:
     """A document says with which command each is drawn."""
@@ -89,6 +99,7 @@ def test_links_lead_somewhere(name: str) -> None:
     assert [link for link in links if not (ROOT / link).exists()] == []
 
 
+@pytest.mark.slow
 def test_glossary_shows_what_it_explains(tmp_path: Path) -> None:
     """Each command comes to a verdict: "violated" for wrong variants, and for histories at all levels."""
     glossary = ROOT / "docs" / "glossary.md"

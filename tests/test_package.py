@@ -37,9 +37,14 @@ def test_the_engine_is_compiled_in() -> None:
     assert engine in ("_engine.abi3.so", "_engine.pyd")
 
 
+@pytest.mark.slow
 def test_the_links_at_the_top_are_for_readers_only(tmp_path: Path) -> None:
     """Every module is imported far from the checkout, and none of them under a top-level name of a link."""
-    names = [name for name in sorted(modules()) if find_spec("ray") or not name.endswith((".on_ray", ".cluster.local"))]
+    names = [
+        name
+        for name in sorted(modules())
+        if find_spec("ray") or not name.endswith((".on_ray", ".cluster.local"))
+    ]
     code = f"import importlib, sys; list(map(importlib.import_module, {names})); print(*sys.modules)"
     done = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, capture_output=True, text=True, check=True

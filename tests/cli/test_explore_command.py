@@ -215,6 +215,7 @@ def test_no_progress_without_a_terminal() -> None:
     assert dscheck("explore", "raft", "--nodes", "5", "--time", "0.5").stderr == ""
 
 
+@pytest.mark.slow
 def test_interrupted_by_the_user() -> None:
     process = popen("explore", "raft", "--nodes", "5", "--progress")
     assert process.stderr is not None

@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 
 import networkx as nx
+import pytest
 
 import climbing
 from browser import like, needs_browser, screenshot
@@ -90,6 +91,7 @@ def test_a_mutant_and_its_parameters() -> None:
     assert dscheck("graph", "two_phase_commit", "--nodes", "0").exit_code == 2
 
 
+@pytest.mark.slow
 @needs_browser
 def test_a_graph_looks_like_one(tmp_path: Path) -> None:
     file = tmp_path / "graph.svg"

@@ -27,6 +27,7 @@ HISTORIES = ("dscheck.histories", "dscheck.checker.consistency")
 MODELS = ("dscheck.checker.notation", "dscheck.checker.rules", "dscheck.checker.search", "dscheck.models")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "never"),
     [

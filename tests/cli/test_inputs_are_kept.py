@@ -56,6 +56,7 @@ def contents(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in files}
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "command",
     [

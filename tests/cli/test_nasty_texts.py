@@ -104,6 +104,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("name", ["run.jsonl", f"\x1b[2J\n{FORGED}\n.jsonl"], ids=["plain", "nasty"])
 @pytest.mark.parametrize("kind", histories())
 def test_histories(here: Path, kind: str, name: str) -> None:
@@ -150,6 +151,7 @@ def test_models(here: Path) -> None:
     ast.parse(as_test.output)
 
 
+@pytest.mark.slow
 def test_a_terminal_that_knows_few_letters(here: Path) -> None:
     line = {"process": "Zoë ✓", "f": "read", "key": "ключ", "result": 1, "call": 0, "return": 1}
     (here / "run.jsonl").write_text(json.dumps(line) + "\n", "utf-8")

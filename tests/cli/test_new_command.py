@@ -10,6 +10,7 @@ from command import dscheck
 from dscheck import models
 
 
+@pytest.mark.sampled(19)
 @pytest.mark.parametrize("source", models.names())
 def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> None:
     file = tmp_path / "my_protocol.py"

@@ -30,6 +30,7 @@ def test_amounts_of_memory_have_one_too(amount: str) -> None:
         assert dscheck(verb, "voting", "--memory", amount).exit_code == 2
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "limits",
     [

@@ -53,6 +53,7 @@ def test_moved(saved: Path) -> None:
     assert dscheck("replay", saved, "--model", f"{FILE}:Ladder").exit_code == 4
 
 
+@pytest.mark.slow
 def test_as_a_test(saved: Path) -> None:
     """It fails as long as the model does it, and passes when it no longer does."""
     done = dscheck("replay", saved, "--as-test")

@@ -18,6 +18,7 @@ from dscheck.recording.processes import wait_until
 FILE = Path(climbing.__file__)
 
 
+@pytest.mark.slow
 def test_every_combination_is_searched() -> None:
     told = dscheck("sweep", "two_phase_commit", "raft", "--nodes", "1..2", "--terms", "1,2", "--depth", 3)
     heading, *rows = told.stdout.splitlines()
@@ -28,6 +29,7 @@ def test_every_combination_is_searched() -> None:
     assert told.exit_code == 0
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("code", "told", "args"),
     [
@@ -46,6 +48,7 @@ def test_the_worst_counts(code: int, told: str, args: list[str]) -> None:
     assert found.exit_code == code
 
 
+@pytest.mark.slow
 def test_what_is_there_is_not_searched_again(tmp_path: Path) -> None:
     model, kept = tmp_path / "mine.py", tmp_path / "kept"
     model.write_text(FILE.read_text("utf-8"), "utf-8")
@@ -71,6 +74,7 @@ def test_what_is_there_is_not_searched_again(tmp_path: Path) -> None:
     assert len(list(kept.iterdir())) == 4
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_all_searches(tmp_path: Path) -> None:
     sweep = popen("sweep", "raft", "--nodes", "1,5", "--terms", 3, "--into", tmp_path)
     while not list(tmp_path.glob("*.json")):

@@ -63,6 +63,7 @@ def test_code_from_elsewhere_has_to_be_named(saved: Path) -> None:
     assert dscheck("replay", saved, "--model", saved.with_name("model.py")).exit_code == 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "origin",
     [
@@ -108,6 +109,7 @@ def test_a_test_is_no_program_of_others(saved: Path) -> None:
     assert dscheck("replay", saved, "--model", "./model.py", "--as-test").exit_code == 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "option"), [("explore ./model.py --", "--depth"), ("explore raft --", "--requests")]
 )

@@ -89,6 +89,7 @@ VERDICTS = {
 ENDINGS = (">&-", "2>&-", ">&- 2>&- <&-", "2>/dev/full", "| true", "2>&1 | true")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("ending", "command"), [*some(product(ENDINGS, VERDICTS))])
 def test_nobody_has_to_listen(ending: str, command: str) -> None:
     """The exit code is the verdict's, whatever became of the words."""

@@ -55,6 +55,7 @@ def judged(file: str, **asked: Any) -> Verification:
     return verify(read(CORPUS / file), model=MODELS.get(file), **asked)
 
 
+@pytest.mark.sampled(13)
 @needs_corpus
 @pytest.mark.parametrize("source", sorted({row["file"].split("/")[0] for row in entries()}))
 def test_labels(source: str) -> None:

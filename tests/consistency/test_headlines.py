@@ -43,6 +43,7 @@ def stamped(rng: Random) -> History:
     return build.build()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("draw", [bank, register, stamped])
 @pytest.mark.parametrize("time", [None, 0.0])
 def test_what_the_table_calls_violated_is_what_the_exit_code_says(draw: Any, time: float | None) -> None:

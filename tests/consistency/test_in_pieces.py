@@ -86,6 +86,7 @@ def during(call: int, end: int | None) -> dict[str, Any]:
     return {"call": call, "return": end}
 
 
+@pytest.mark.slow
 @settings(max_examples=share(300))
 @given(st.data())
 def test_drawn_histories(data: st.DataObject) -> None:
@@ -255,6 +256,7 @@ def test_refusals(lines: Lines, why: str, tmp_path: Path) -> None:
         in_pieces(file_of(tmp_path, lines))
 
 
+@pytest.mark.slow
 def test_the_command(tmp_path: Path) -> None:
     path = file_of(tmp_path, in_turn(*WRITES, ("read", "x", None, 3)))
     command = [sys.executable, "-m", "dscheck", "verify", "-", "--disk", str(tmp_path)]
@@ -265,6 +267,7 @@ def test_the_command(tmp_path: Path) -> None:
     assert "with --disk DIR" in dscheck("verify", path, "--memory", "1M").output
 
 
+@pytest.mark.slow
 def test_a_header_that_comes_late_and_poses_as_a_piece(tmp_path: Path) -> None:
     path = file_of(tmp_path, in_turn(("read", "x", None, None), *WRITES))
     header = b'{"dscheck": 1, "initial": 5, "hints": {"elsewhere": 3}}\n'
@@ -272,6 +275,7 @@ def test_a_header_that_comes_late_and_poses_as_a_piece(tmp_path: Path) -> None:
     assert agreed(path).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_who_is_told_to_end_leaves_no_pieces(tmp_path: Path) -> None:
     with popen("verify", "-", "--disk", tmp_path, stdin=PIPE) as process:
         assert wait_until(lambda: any(tmp_path.glob("*/*")), 60)

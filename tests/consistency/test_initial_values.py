@@ -46,6 +46,7 @@ def test_it_is_what_operations_would_have_left(name: str) -> None:
         assert by_name(name, initial=start).initial() == run(by_name(name), before)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BEGINNINGS)
 def test_one_object_against_all_orders(name: str) -> None:
     start, _ = BEGINNINGS[name]
@@ -85,6 +86,7 @@ def recorded(done: list[tuple[int, Done]], **hints: Any) -> History:
     return into.build()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SESSIONS)
 def test_sessions_and_staleness_as_if_there_had_been_nothing(name: str) -> None:
     """A history is drawn twice: one object began with something, the other with nothing."""

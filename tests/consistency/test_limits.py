@@ -39,6 +39,7 @@ class Endless(Register):
             pass
 
 
+@pytest.mark.slow
 def test_a_specification_that_never_answers_is_interrupted() -> None:
     result = verify(history(), model=Endless(), consistency=["linearizable", "coherent"], time=0.1)
     assert {judged.verdict for judged in result.judgements} == {Verdict.UNDECIDED}
@@ -51,6 +52,7 @@ def forever() -> None:
         pass
 
 
+@pytest.mark.slow
 def test_a_limit_is_raised_in_whatever_runs_and_leaves_nothing_behind() -> None:
     for _ in range(3):
         with pytest.raises(LimitReached, match="the time was over"), limited(0.0):
@@ -107,6 +109,7 @@ def peak_of(file: Path, memory: str) -> tuple[str, int]:
     return first, int(peak)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the memory of a process is measured on Linux")
 def test_memory_is_looked_at_while_a_history_is_unpacked(tmp_path: Path) -> None:
     with gzip.open(tmp_path / "run.jsonl.gz", "wb", compresslevel=1) as file:
@@ -119,6 +122,7 @@ def test_memory_is_looked_at_while_a_history_is_unpacked(tmp_path: Path) -> None
     assert peak < 200
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the memory of a process is measured on Linux")
 def test_memory_is_looked_at_before_much_is_taken_at_once(tmp_path: Path) -> None:
     """Of a key, a judgement takes more than its line."""
@@ -130,6 +134,7 @@ def test_memory_is_looked_at_before_much_is_taken_at_once(tmp_path: Path) -> Non
     assert peak < 135
 
 
+@pytest.mark.slow
 def test_waiting_for_input_ends() -> None:
     with popen("verify", "-", "--time", "0.1", stdin=subprocess.PIPE) as waiting:
         assert waiting.wait(timeout=120) == 3

@@ -141,6 +141,7 @@ def test_the_lattice_leads_down_to_what_is_implied() -> None:
     assert [drawn.count(f'class="level {kind}"') for kind in ("broken", "kept", "unknown")] == [1, 1, 1]
 
 
+@pytest.mark.slow
 @needs_browser
 @pytest.mark.parametrize(
     ("dark", "bad", "paper"), [(False, "#c0332b", "#fbfbf9"), (True, "#ff8a80", "#14171c")]
@@ -156,6 +157,7 @@ def test_the_violation_is_in_the_middle_of_the_picture(
     assert 400 < columns.mean() < 800, "and it is in the middle, although the picture is wider than the page"
 
 
+@pytest.mark.slow
 @needs_browser
 def test_a_cycle_looks_like_one(tmp_path: Path) -> None:
     picture = screenshot(page(skewed()), tmp_path)

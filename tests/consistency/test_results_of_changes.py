@@ -32,6 +32,7 @@ def recorded(done: list[tuple[str, Any, Any]]) -> History:
     return into.build()
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", CLIENTS)
 def test_acknowledgements_say_nothing(name: str) -> None:
     """However clients record them, right histories stay right, and wrong ones wrong."""

@@ -39,6 +39,7 @@ def test_a_queue_that_was_emptied_against_counting() -> None:
     assert len(found) == 4
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", ["queue", "unordered-queue"])
 def test_what_is_linearizable_loses_and_doubles_nothing(name: str) -> None:
     """Whatever a queue says in the end, no order explains what is lost or doubled."""

@@ -37,6 +37,7 @@ def sizes(model: type[Model], main: type[Model]) -> list[dict[str, Any]]:
 CATALOGUE = catalogue()
 
 
+@pytest.mark.sampled(25)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_engine_and_oracle_agree(model: type[Model], params: dict[str, Any]) -> None:
     compare(model(**params), states=share(1_000), deadlock=bool(model.breaks == "deadlock"))

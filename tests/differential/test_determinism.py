@@ -8,6 +8,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 from sampling import some
 
 TESTS = Path(__file__).parent.parent
@@ -45,6 +47,7 @@ def run(process: tuple[int, int]) -> list[str]:
     return done.stdout.splitlines()
 
 
+@pytest.mark.slow
 def test_results_do_not_depend_on_hashes_or_threads() -> None:
     with ThreadPoolExecutor(2) as pool:
         first, *others = pool.map(run, [(0, 1), *some([(4, 4), (1, 1), (2, 2), (3, 4)])])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -61,6 +62,7 @@ def with_property(
     return type("Promising", (Fair,), {"property": getattr(notation, kind)(property)})
 
 
+@pytest.mark.slow
 @settings(PATIENT, max_examples=share(400))
 @given(
     programs(),

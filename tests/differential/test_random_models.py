@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 
 from differential.agreement import compare, timeless
@@ -19,6 +20,7 @@ def test_engine_and_oracle_agree(program: Program) -> None:
     compare(build(program), states=100, deadlock=program.deadlock)
 
 
+@pytest.mark.slow
 @settings(PATIENT)
 @given(programs())
 def test_threads_make_no_difference(program: Program) -> None:

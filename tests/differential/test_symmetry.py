@@ -53,11 +53,13 @@ def telling(result: Result) -> list[Any]:
     return [*counts, result.frontier, result.pruned, result.ended, goals, result.finding, result.vacuous]
 
 
+@pytest.mark.sampled(25)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_catalogue(model: type[Model], params: dict[str, Any]) -> None:
     compare(model(**params), states=share(5_000))
 
 
+@pytest.mark.slow
 @settings(PATIENT, max_examples=share(200))
 @given(programs(), terms(Truth, 1) | conditions())
 def test_random_models_and_what_stays_in_reach(program: Program, goal: Truth) -> None:
@@ -68,6 +70,7 @@ def test_random_models_and_what_stays_in_reach(program: Program, goal: Truth) ->
     compare(type("Recovering", (type(build(quiet)),), {"property": recoverable(property)})(), states=200)
 
 
+@pytest.mark.slow
 @settings(PATIENT, max_examples=share(300))
 @given(programs())
 def test_random_models(program: Program) -> None:

@@ -64,6 +64,7 @@ def test_states(workers: int, states: int) -> None:
     check_partial(report)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="the system does not tell")
 def test_memory() -> None:
     room = 20_000_000

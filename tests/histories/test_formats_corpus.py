@@ -109,6 +109,7 @@ def test_the_corpus_has_all_these_formats() -> None:
     assert len(MINE) > 370
 
 
+@pytest.mark.sampled(7)
 @needs_corpus
 @pytest.mark.parametrize("name", sorted(SECOND))
 def test_recognised_and_counted(name: str) -> None:
@@ -136,6 +137,7 @@ def test_a_folder_of_cobra_logs_is_one_history() -> None:
     assert 0 < history.hints["notes"]["reads of other files"] < apart
 
 
+@pytest.mark.sampled(3)
 @needs_corpus
 @pytest.mark.parametrize("pattern", ["**/*.bincode", "**/yugabyte.txt", "**/sample_history.txt"])
 def test_registers_of_these_start_at_zero(pattern: str) -> None:

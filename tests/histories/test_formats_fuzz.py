@@ -124,6 +124,7 @@ def test_damaged_samples(name: str, sample: bytes) -> None:
     assert taken < share(400), "some damage must show"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", SAMPLES)
 @settings(max_examples=share(60), deadline=None)
 @given(
@@ -155,6 +156,7 @@ def test_lengths_that_lie_reserve_no_memory() -> None:
     tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("opening", [b"[", b'{"a":', b'[{"ops":['])
 def test_deep_nesting(opening: bytes) -> None:
     for name in ("timekiller", "csv", "json", "otel", "etcd", None):

@@ -166,6 +166,7 @@ def test_formats_are_listed() -> None:
     ]
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_every_history_of_the_corpus_is_read() -> None:
     """With the format that the index names, and nothing in it that no history can contain."""

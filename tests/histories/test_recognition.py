@@ -62,6 +62,7 @@ def test_a_table_in_json_is_recognised(value: str, tmp_path: Path) -> None:
     assert of(tmp_path, '{"type":"invoke","process":0,"op":"write","value":1}') == "json"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("size", [(1 << 16) - 20, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, PIECE - 30, PIECE])
 def test_a_name_is_found_where_pieces_of_the_file_end(size: int, tmp_path: Path) -> None:
     for text in ("a" * size, "\\\\" * (size // 2), "a" + "\\\\" * (size // 2)):

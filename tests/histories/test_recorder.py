@@ -173,6 +173,7 @@ with recorder.transaction() if sys.argv[2] == "txn" else recorder.call("write", 
 """
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.skipif(sys.platform == "win32", reason="there is no SIGKILL")
 @pytest.mark.parametrize("last", ["call", "txn"])
 def test_whoever_is_killed_leaves_a_history(last: str, tmp_path: Path) -> None:
@@ -265,6 +266,7 @@ print(len(recorder.history))
     ]
 
 
+@pytest.mark.slow
 def test_files_of_several_processes_are_one_history(tmp_path: Path) -> None:
     code = """
 import sys

@@ -123,6 +123,7 @@ def test_a_list_that_looks_like_a_transaction_is_none(again: Again) -> None:
     assert differences(history, again(history, "jsonl")) == []
 
 
+@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize("format", ["jsonl", "jepsen-edn"])
 def test_histories_of_the_corpus_survive(again: Again, format: str) -> None:

@@ -122,6 +122,7 @@ def test_the_page_is_self_contained_and_small() -> None:
     assert len(page(measure(busy(8000)))) < 1.2 * len(drawn), "the size does not grow with the history"
 
 
+@pytest.mark.slow
 @needs_browser
 @pytest.mark.parametrize("dark", [False, True])
 def test_the_page_as_a_browser_draws_it(tmp_path: Path, dark: bool) -> None:

@@ -181,6 +181,7 @@ def test_a_loss_leaves_nothing_behind(tmp_path: Path) -> None:
         write(queue(), tmp_path / "missing" / "run.csv")
 
 
+@pytest.mark.sampled(4)
 @needs_corpus
 @pytest.mark.parametrize(
     ("name", "said"),

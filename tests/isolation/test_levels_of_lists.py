@@ -42,6 +42,7 @@ def agree(history: History) -> None:
             assert all(a.target == b.source for a, b in zip(edges, edges[1:] + edges[:1], strict=True))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("transactions", "operations", "every"), [(2, 1, 1), (3, 1, 1), (2, 2, 2)])
 def test_all_small_histories_get_the_right_verdicts(transactions: int, operations: int, every: int) -> None:
     """Of the biggest size, every second one: all of them take twice as long, and were all right."""

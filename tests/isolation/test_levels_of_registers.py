@@ -31,6 +31,7 @@ def agree(history: History) -> None:
         assert bool(judged.anomalies) == (judged.verdict is Verdict.VIOLATED)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("transactions", "operations"), [(2, 1), (3, 1), (2, 2)])
 def test_all_small_histories_get_the_right_verdicts(transactions: int, operations: int) -> None:
     for history in some(all_histories(transactions, operations)):

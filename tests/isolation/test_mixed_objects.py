@@ -120,6 +120,7 @@ def counting(history: History) -> History:
     return replace(history, micro=MicroOperations(offsets, *columns))
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("kind", KINDS)
 def test_what_nobody_reads_changes_no_verdict(kind: str) -> None:
     broken = 0

@@ -111,6 +111,7 @@ def labelled() -> list[tuple[str, str]]:
     return [(file, verdict) for file, verdict in rows if file.endswith((".bincode", ".txt"))]
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_labels_of_the_corpus_are_right_but_for_four() -> None:
     looked_at = 0

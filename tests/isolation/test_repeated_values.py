@@ -30,6 +30,7 @@ def agree(history: History) -> None:
             assert not broken_by(anomaly.name, anomaly.everyday) & expected, (anomaly, seen)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("transactions", "operations", "keys", "one_of"),
     [(2, 1, "xy", 1), (3, 1, "xy", 1), (4, 1, "x", 1), (2, 2, "x", 1), (2, 2, "xy", 7)],
@@ -41,11 +42,13 @@ def test_all_small_histories_of_two_values(
         agree(history)
 
 
+@pytest.mark.slow
 def test_random_histories_of_two_values() -> None:
     for seed in range(share(2000)):
         agree(draw_flags(Random(seed)))
 
 
+@pytest.mark.slow
 def test_levels_that_no_serial_order_settles_are_right_by_themselves() -> None:
     for seed in range(share(1000)):
         history = draw_flags(Random(seed))

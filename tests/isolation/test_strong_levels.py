@@ -34,6 +34,7 @@ def agree(history: History) -> None:
             assert all(a.target == b.source for a, b in zip(edges, edges[1:] + edges[:1], strict=True))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("transactions", "operations"), [(2, 1), (3, 1), (2, 2)])
 def test_all_small_histories_get_the_right_verdicts(transactions: int, operations: int) -> None:
     for history in some(all_histories(transactions, operations)):

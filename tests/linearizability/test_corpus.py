@@ -22,6 +22,7 @@ def judged(file: str, model: str | None = None) -> Judgement:
     return judgement
 
 
+@pytest.mark.sampled(3)
 @needs_corpus
 @pytest.mark.parametrize("folder", ["porcupine/test_data/jepsen", "porcupine/test_data/kv", "knossos/data"])
 def test_labelled_registers_stores_and_locks(folder: str) -> None:

@@ -49,6 +49,7 @@ def test_every_data_type_is_tested() -> None:
     assert set(map(type_of, MENUS)) == set(DATATYPES)
 
 
+@pytest.mark.sampled(13)
 @pytest.mark.parametrize("datatype", MENUS)
 def test_all_small_histories_are_judged_right(datatype: str) -> None:
     found: dict[Verdict | None, int] = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, None: 0}
@@ -79,6 +80,7 @@ def test_the_least_first() -> None:
         agrees(history, "priority-queue", least_first=True)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("datatype", MENUS)
 @settings(max_examples=share(400))
 @given(seed=st.integers(0, 10**9), count=st.integers(4, 9), pending=st.sampled_from([0.0, 0.2]))
@@ -109,6 +111,7 @@ def test_a_minimal_witness_is_in_violation_by_itself(datatype: str) -> None:
     assert minimal > share(20)
 
 
+@pytest.mark.sampled(11)
 @pytest.mark.parametrize("datatype", MENUS)
 @pytest.mark.parametrize("clients", [3, 30])
 def test_long_histories_hold_and_damage_is_found(datatype: str, clients: int) -> None:

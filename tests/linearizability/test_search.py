@@ -27,6 +27,7 @@ def test_every_specification_has_a_menu() -> None:
     assert MENUS.keys() == SPECIFICATIONS.keys()
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize("name", MENUS)
 def test_linearizable_where_some_order_is(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))
@@ -39,6 +40,7 @@ def test_linearizable_where_some_order_is(name: str) -> None:
     assert min(found.values()) > share(100)
 
 
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize("name", MENUS)
 def test_sequentially_consistent_where_some_order_is(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))

@@ -30,6 +30,7 @@ def test_what_a_correct_object_does_is_accepted(name: str) -> None:
             assert found.possible or found.stop == "time"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(CLIENTS.keys() & set(by_datatype.DATATYPES)))
 def test_near_linear_algorithms_and_search_agree(name: str) -> None:
     spec = by_name(name)

@@ -42,9 +42,9 @@ from liveness.replicated_log import ReplicatedLog
 from liveness.ring_election import RingElection
 from liveness.termination_detection import RestlessMachines, TerminationDetection
 from liveness.token_ring import TokenRing
-from sampling import large
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     ("model", "states", "broken"),
     [
@@ -72,9 +72,10 @@ def test_states_and_verdicts_of_tlc(model: type[Model], states: int, broken: set
         assert explore(made, properties=[name]).verdict is Verdict.VIOLATED, name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("counts", "verdict"),
-    [(4, Verdict.VIOLATED), (5, Verdict.HOLDS), pytest.param(6, Verdict.HOLDS, marks=large)],
+    [(4, Verdict.VIOLATED), (5, Verdict.HOLDS), pytest.param(6, Verdict.HOLDS, marks=pytest.mark.slow)],
 )
 def test_a_ring_needs_enough_counts(counts: int, verdict: Verdict) -> None:
     """The published one has six; with four for six stations, several tokens may go round for ever."""

@@ -20,6 +20,7 @@ def test_states_without_the_monitor(params: dict[str, Any], states: int) -> None
     assert explore(AbdRegister(**params), properties=["all_done"]).states == states
 
 
+@pytest.mark.slow
 def test_the_count_of_stateright() -> None:
     """544 for its own variant, with the history in the state; and one state before the clients' start."""
     answer = search(LinearizableRegister())

@@ -22,6 +22,7 @@ PAIRS: Final = {f"no_{name}" for name in ("dirty_write", *PERMITTED["read-uncomm
 """The anomalies for which two transactions are enough."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", LEVELS)
 def test_a_level_permits_what_the_literature_says(level: str) -> None:
     permitted = {f"no_{name}" for name in PERMITTED[level].split()}
@@ -30,6 +31,7 @@ def test_a_level_permits_what_the_literature_says(level: str) -> None:
     assert explore(Isolation(level=level), properties=sorted(PAIRS - permitted)).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("level", "verdict"),
     [
@@ -65,6 +67,7 @@ class Ordered(Isolation):
         return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("level", "inserts", "verdict"),
     [

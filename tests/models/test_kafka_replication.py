@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dscheck import Verdict, explore
 from dscheck.models.messaging.kafka_replication import (
     AsksOnlyOnce,
@@ -24,6 +26,7 @@ def test_a_follower_restarts_and_leads_before_it_has_fetched_again() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_to_ask_once_is_enough_for_one_election() -> None:
     """KIP-279 is about two of them, the second before the logs agree."""
     assert explore(TruncatesToTheHighWatermark(brokers=2, epochs=2)).verdict is Verdict.VIOLATED

@@ -6,7 +6,6 @@ import pytest
 
 from dscheck import Verdict, explore, param, require
 from dscheck.models.mutual_exclusion.lamport_mutex import LamportMutex, NobodyWinsTies, Process, TakesAnyOrder
-from sampling import large
 
 
 class WithoutEnd(LamportMutex):
@@ -24,7 +23,7 @@ class WithoutEnd(LamportMutex):
         require(p.clock <= self.clocks)
 
 
-@large
+@pytest.mark.slow
 def test_the_count_of_tlc() -> None:
     """MCLamportMutex of tlaplus/Examples, lamport_mutex: 724,274 states in 61 levels."""
     result = explore(WithoutEnd(nodes=3, clocks=6))

@@ -9,6 +9,7 @@ from models.fast_paxos import FastPaxos
 from models.multi_paxos import MultiPaxos
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "orbits", "states", "levels"),
     [(FastPaxos, 25_617, 3_043_684, 22), (MultiPaxos, 343_796, 2_062_561, 28)],

@@ -19,6 +19,7 @@ def test_crashes_change_nothing_where_all_is_on_disk() -> None:
     assert explore(Paxos(crashes=2)).states == 3 * 3_921
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", Paxos.mutants, ids=lambda mutant: mutant.__name__)
 def test_every_mutant_chooses_two_values(mutant: type[Paxos]) -> None:
     assert mutant.caught is not None
@@ -27,6 +28,7 @@ def test_every_mutant_chooses_two_values(mutant: type[Paxos]) -> None:
     assert (result.finding.name, result.verdict) == ("agreement", Verdict.VIOLATED)
 
 
+@pytest.mark.slow
 def test_a_property_that_is_forgotten() -> None:
     result = explore(ForgetsItsPromise(crashes=1), properties=["agreement"])
     assert result.trace is not None

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dscheck import Verdict, explore
 from dscheck.models.commit.paxos_commit import DecidesOnOneVote, PaxosCommit
-from sampling import large
 
 
-@large
+@pytest.mark.slow
 def test_the_count_of_tlc() -> None:
     """PaxosCommit of tlaplus/Examples, transaction_commit: 1,321,761 states in 28 levels."""
     result = explore(PaxosCommit(nodes=2, acceptors=3, ballots=2))
@@ -22,6 +23,7 @@ def test_with_ballot_0_alone_nobody_takes_over() -> None:
     assert result.never_enabled == ("take_over", "on_prepare", "on_promise")
 
 
+@pytest.mark.slow
 def test_one_acceptor_is_not_enough() -> None:
     result = explore(DecidesOnOneVote(), properties=["consistent"])
     assert result.finding is not None

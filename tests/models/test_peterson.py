@@ -6,10 +6,9 @@ import pytest
 
 from dscheck import Verdict, explore
 from dscheck.models.mutual_exclusion.peterson import PassesItsEquals, Peterson, SkipsTheFirstLevel
-from sampling import large
 
 
-@large
+@pytest.mark.slow
 def test_the_counts_of_beem() -> None:
     """peterson.1 and peterson.4 of the benchmark (Pelanek 2007): three and four processes."""
     result = explore(Peterson(nodes=3))

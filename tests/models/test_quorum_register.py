@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dscheck import Verdict, explore
 from dscheck.models.registers.quorum_register import PromisesTooMuch
 
 
+@pytest.mark.slow
 def test_of_two_readers_the_later_one_may_see_the_older_value() -> None:
     result = explore(PromisesTooMuch(), properties=["atomic"])
     assert result.finding is not None

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dscheck import Verdict, explore
 from dscheck.models.consensus.raft import CommitsByCounting, ElectsStaleLeader, Figure8, ForgetsItsVote, Raft
-from sampling import large
 
 
 def test_three_servers_up_to_a_depth() -> None:
@@ -21,6 +22,7 @@ def test_lost_messages() -> None:
     assert result.actions["lose"] > 0
 
 
+@pytest.mark.slow
 def test_two_leaders_in_one_term() -> None:
     result = explore(ForgetsItsVote())
     assert result.finding is not None
@@ -34,7 +36,7 @@ def test_a_vote_for_a_shorter_log_is_harmless_where_there_is_nothing_to_lose() -
     assert explore(ElectsStaleLeader(nodes=2, crashes=0), depth=9).verdict is Verdict.HOLDS
 
 
-@large
+@pytest.mark.slow
 def test_figure_8_does_no_harm() -> None:
     """An entry of an earlier term is committed, but together with one of the leader's own."""
     result = explore(Figure8(nodes=2))
@@ -42,7 +44,7 @@ def test_figure_8_does_no_harm() -> None:
     assert explore(Figure8(requests=1), depth=16).verdict is Verdict.HOLDS, "where the mutant fails"
 
 
-@large
+@pytest.mark.slow
 def test_figure_8_with_a_leader_that_only_counts() -> None:
     result = explore(CommitsByCounting(requests=1))
     assert result.finding is not None

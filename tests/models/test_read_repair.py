@@ -10,6 +10,7 @@ from dscheck import Verdict, explore
 from dscheck.models.replication.read_repair import ReadRepair
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("replicas", [3, 4])
 def test_a_read_must_meet_every_write_and_every_other_read(replicas: int) -> None:
     for writes, reads in product(range(1, replicas + 1), repeat=2):

@@ -30,6 +30,7 @@ class Counted(RingElection):
         self.sent += isinstance(m, Candidate)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("nodes", [2, 3, 4])
 def test_how_many_messages_an_election_needs(nodes: int) -> None:
     """However they are delivered: from 2n-1 to n(n+1)/2, and on average n times the harmonic number."""

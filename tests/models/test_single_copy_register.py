@@ -9,6 +9,7 @@ from dscheck.models.registers.single_copy_register import SingleCopyRegister
 from oracle import search
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("clients", "states", "without"), [(1, 6, 6), (2, 104, 60), (3, 3_758, 716), (4, 251_408, 9_584)]
 )
@@ -49,6 +50,7 @@ class AllAtOnce(SingleCopyRegister):
             self.begin(c)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("clients", "stateright", "ours"), [(2, 93, 68), (3, 4_243, 1_523)])
 def test_the_counts_of_stateright(clients: int, stateright: int, ours: int) -> None:
     """It keeps in the state who did what in which partial order, as the oracle does; we keep what matters."""

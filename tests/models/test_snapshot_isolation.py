@@ -79,6 +79,7 @@ class TrustsItsReader(PromisesTooMuch):
         return all_are or not writers_are
 
 
+@pytest.mark.slow
 def test_the_anomaly_of_a_read_only_transaction() -> None:
     """Fekete, O'Neil and O'Neil, "A Read-Only Transaction Anomaly Under Snapshot Isolation" (2004)."""
     result = explore(TrustsItsReader())

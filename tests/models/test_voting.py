@@ -8,6 +8,7 @@ from dscheck import Verdict, explore
 from dscheck.models.consensus.voting import Consensus, Voting
 
 
+@pytest.mark.slow
 def test_the_counts_of_tlc() -> None:
     """MCVoting and MCConsensus of tlaplus/Examples, PaxosHowToWinATuringAward; its levels count the first."""
     result = explore(Voting(nodes=3, values=2, ballots=3))
@@ -16,6 +17,7 @@ def test_the_counts_of_tlc() -> None:
     assert (result.states, len(result.levels)) == (4, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", Voting.mutants, ids=lambda mutant: mutant.__name__)
 def test_every_mutant_chooses_two_values(mutant: type[Voting]) -> None:
     result = explore(mutant(), properties=["consensus"])

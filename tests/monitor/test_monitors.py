@@ -21,6 +21,7 @@ def keeps(kind: str, spec: Specification, events: tuple[Event, ...]) -> bool:
     return has_order(operations(events, None, may_crash=True), spec, kind == "linearizable")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("kind", MONITORS)
 @pytest.mark.parametrize("spec", OPERATIONS, ids=lambda spec: spec.name)
 def test_after_every_event(kind: str, spec: type[Specification]) -> None:
@@ -40,6 +41,7 @@ def test_after_every_event(kind: str, spec: type[Specification]) -> None:
     check()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("kind", MONITORS)
 def test_every_short_history_of_two_clients_and_a_register(kind: str) -> None:
     """One operation each, or two of the first client: all results, all interleavings, all crashes."""

@@ -16,6 +16,7 @@ from sampling import share
 PATIENT = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 
 
+@pytest.mark.slow
 @settings(PATIENT)
 @given(plans())
 def test_engine_and_oracle_agree(plan: Plan) -> None:
@@ -29,6 +30,7 @@ def test_threads_make_no_difference(plan: Plan) -> None:
     assert one == two == four
 
 
+@pytest.mark.slow
 @settings(PATIENT, max_examples=share(50))
 @given(plans())
 def test_monitors_change_nothing_else(plan: Plan) -> None:
@@ -47,6 +49,7 @@ def test_monitors_change_nothing_else(plan: Plan) -> None:
         assert all((watched.actions[name] > 0) == (taken > 0) for name, taken in unwatched.actions.items())
 
 
+@pytest.mark.slow
 def test_the_models_are_not_all_alike() -> None:
     """Both properties are kept and broken by what is drawn."""
     found: Counter[tuple[str, Verdict]] = Counter()

@@ -57,6 +57,7 @@ def check(monkeypatch: pytest.MonkeyPatch, cache: Path, *files: Path) -> str:
     return output
 
 
+@pytest.mark.slow
 def test_a_model_that_uses_everything_is_clean(monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
     assert "no issues found" in check(monkeypatch, cache, HERE / "typed_model.py")
 
@@ -77,6 +78,7 @@ def test_that_model_runs() -> None:
     assert Forgetful().all(Server)[0].name == "f1"
 
 
+@pytest.mark.slow
 def test_mistakes_are_found(monkeypatch: pytest.MonkeyPatch, cache: Path, tmp_path: Path) -> None:
     file = tmp_path / "mistakes.py"
     file.write_text(MISTAKES)

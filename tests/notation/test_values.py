@@ -170,6 +170,7 @@ def test_a_record_may_look_as_it_wants() -> None:
     assert show((Ballot(1), Term(2))) == "(Ballot(number=1), term 2)"
 
 
+@pytest.mark.slow
 def test_the_order_does_not_depend_on_the_process() -> None:
     script = (
         "from dscheck.checker.notation.values import in_order, show;"

@@ -47,6 +47,7 @@ def test_no_wrong_variant_is_proved(mutant: Any) -> None:
         assert proof.verdict is not Verdict.HOLDS, proof
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", NAMES)
 def test_lemmas_are_true(name: str) -> None:
     """As far as a short search sees; `explore` judges them only where they are asked for."""

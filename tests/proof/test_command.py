@@ -6,6 +6,8 @@ import json
 import signal
 from pathlib import Path
 
+import pytest
+
 from command import dscheck, popen
 
 
@@ -54,6 +56,7 @@ class Announces(raft.Raft):
 """
 
 
+@pytest.mark.slow
 def test_ctrl_c(tmp_path: Path) -> None:
     (tmp_path / "announces.py").write_text(ANNOUNCES)
     process = popen("prove", tmp_path / "announces.py", "--search", 10_000_000)

@@ -244,6 +244,7 @@ def test_a_bound_limits_the_proof_and_is_told() -> None:
     assert prove(TooFar()).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_values_without_end_make_the_proof_relative() -> None:
     class Endless(Model):
         a: int = var(0)
@@ -316,6 +317,7 @@ class Game(Model):
         return sum(ball in self.in_flight(Ball) for ball in balls) <= 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 @pytest.mark.parametrize("extra", [None, "lose", "partition"])
 def test_networks_and_faults(network: str, extra: str | None) -> None:
@@ -397,6 +399,7 @@ def test_memory_is_a_limit() -> None:
     assert (proof.verdict, proof.stop) == (Verdict.UNDECIDED, "memory")
 
 
+@pytest.mark.slow
 def test_an_interrupt_ends_it_with_what_was_covered() -> None:
     def stop(numbers: Mapping[str, float]) -> None:
         if numbers["questions"] > 5:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -79,6 +80,7 @@ def told(state: State) -> dict[str, str]:
     }
 
 
+@pytest.mark.slow
 @settings(PATIENT)
 @given(programs(), st.sampled_from((1, MOST)), st.integers(1, 3))
 def test_a_proof_is_what_trying_every_state_says(program: Program, search: int, k: int) -> None:

@@ -20,7 +20,6 @@ from dscheck.recording.systems import database_at
 from dscheck.recording.systems.sql import SqlSession
 from house import ROOT
 from recording.available import on
-from sampling import large
 
 ALL = {schedule.name for schedule in SCHEDULES}
 SKEW = {"G2-item", "G2", "G2-2e"}
@@ -50,7 +49,7 @@ def permitted(row: Row) -> set[str]:
     return {cell.schedule.name for cell in row.cells if cell.mark[0] != "v"}
 
 
-@large
+@pytest.mark.slow
 @pytest.mark.slow
 def test_a_model_permits_what_databases_do() -> None:
     """Those whose level is the same, by whatever name."""

@@ -185,6 +185,7 @@ def test_sides_come_one_by_one_in_the_order_of_their_size(nodes: int) -> None:
     assert list(Sides(model.all_peers)) == wanted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [MOST_NODES + 1, 40])
 def test_more_ways_to_split_than_can_be_listed_are_refused(nodes: int) -> None:
     with pytest.raises(ModelError, match=f"too many ways to split {nodes} nodes"):

@@ -315,6 +315,7 @@ print(system.python_calls, system.rules.footprint_count())
 """
 
 
+@pytest.mark.slow
 def test_numbers_do_not_depend_on_hashes() -> None:
     def printed(seed: int) -> str:
         path = os.pathsep.join(sys.path)

@@ -48,6 +48,7 @@ def cut(folder: Path, share_left: float) -> None:
     journal.write_bytes(written[: int(len(written) * share_left)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "asked"), SEARCHES)
 def test_a_journal_that_ends_anywhere(model: str, asked: dict[str, Any], tmp_path: Path) -> None:
     whole = timeless(explore(model, **asked))
@@ -57,6 +58,7 @@ def test_a_journal_that_ends_anywhere(model: str, asked: dict[str, Any], tmp_pat
         assert kept(tmp_path, model, **asked) == whole, share_left
 
 
+@pytest.mark.slow
 @settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large], max_examples=share(100))
 @given(programs(), st.floats(0, 1))
 def test_random_models(program: Program, share_left: float) -> None:
@@ -68,6 +70,7 @@ def test_random_models(program: Program, share_left: float) -> None:
         assert kept(Path(room), build(program), **asked) == whole
 
 
+@pytest.mark.slow
 def test_states_that_had_no_room_are_not_forgotten(tmp_path: Path) -> None:
     whole = timeless(explore("two_phase_commit", nodes=4, symmetry="off"))
     for states in range(100, 1_500, 100):
@@ -83,6 +86,7 @@ def wait_for_a_change(file: Path) -> None:
         sleep(0.01)
 
 
+@pytest.mark.slow
 def test_killed_at_any_moment(tmp_path: Path) -> None:
     """Fifty times, or five: each process gets a little further, and the sixth to the end."""
     search = ["explore", "raft", "--depth", "11", "--symmetry", "off", "--workers", "1"]
@@ -166,6 +170,7 @@ def refining(counters: int = 3, most: int = 100) -> Model:
     return Counters()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("symmetry", ["on", "off"])
 @pytest.mark.parametrize("changed", [{"most": 10}, {"counters": 2}, {"counters": 4}])
 def test_what_python_is_not_asked_about_states(
@@ -183,6 +188,7 @@ def test_a_change_that_makes_no_difference_to_what_was_covered(tmp_path: Path) -
     assert explore(counting(last=30), checkpoint=tmp_path).states == 31
 
 
+@pytest.mark.slow
 def test_a_folder_is_for_one_search(tmp_path: Path) -> None:
     explore(counting(), depth=3, checkpoint=tmp_path)
     with pytest.raises(CheckpointError, match="keeps another search, with depth 3 instead of 4"):

@@ -12,6 +12,7 @@ from dscheck.models.commit.two_phase_commit import TwoPhaseCommit
 from dscheck.models.registers.abd_register import AbdRegister
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "model", [Ladder(climbers=2), TwoPhaseCommit(nodes=2), AbdRegister(servers=2)], ids=str
 )

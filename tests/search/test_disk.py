@@ -20,7 +20,7 @@ from differential.drawing import programs
 from differential.machine import Program, build
 from dscheck import Model, Node, action, explore, require, var
 from dscheck.checker.search.checkpoint import CheckpointError, storage
-from sampling import large, share
+from sampling import share
 from search.test_checkpoint import SEARCHES, cut
 
 
@@ -44,6 +44,7 @@ def in_memory(model: Model | str, **asked: Any) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(("model", "asked"), SEARCHES)
 def test_searches_with_little_memory(model: str, asked: dict[str, Any], tmp_path: Path) -> None:
     whole = in_memory(model, **asked)
@@ -52,6 +53,7 @@ def test_searches_with_little_memory(model: str, asked: dict[str, Any], tmp_path
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 @settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large], max_examples=share(100))
 @given(programs(), st.integers(0, 100), st.floats(0, 1))
 def test_random_models(program: Program, recent: int, share_left: float) -> None:
@@ -88,6 +90,7 @@ class Wide(Model):
         h.doubled, h.squared = 2 * h.raised, h.raised**2
 
 
+@pytest.mark.slow
 def test_who_goes_on_may_have_more_memory_or_less(tmp_path: Path) -> None:
     kept, rest, asked = tmp_path / "kept", tmp_path / "rest", {"depth": 9, "coverage": True}
     whole = in_memory(Wide(), **asked)
@@ -127,7 +130,7 @@ print(found.stop, found.states, peak / allowed)
 """
 
 
-@large
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only there resident memory is known")
 def test_no_more_memory_is_taken_than_allowed(tmp_path: Path) -> None:
     """The states alone would take 140 MB."""

@@ -125,6 +125,7 @@ class Counts(Model):
         return self.number == 10
 
 
+@pytest.mark.slow
 def test_what_was_cut_short_is_undecided() -> None:
     for limits in ({"states": 5}, {"states": 5, "engine": "symbolic"}, {"walks": 2, "length": 5}):
         result = explore(Counts(), **limits)  # type: ignore[arg-type]

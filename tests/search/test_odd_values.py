@@ -142,6 +142,7 @@ class Many(Once):
         self.one.value = tuple(range(100_000))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("model", "shown"),
     [

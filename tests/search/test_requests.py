@@ -33,6 +33,7 @@ def test_unknown_property() -> None:
         explore(Ladder(), properties=["nonsense"])
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("audit", ["sample", "all"])
 def test_the_time_limit_includes_the_audit(audit: Any) -> None:
     with patch.object(System, "audit", autospec=True, side_effect=System.audit) as audited:
@@ -57,6 +58,7 @@ def test_an_interrupted_audit_keeps_the_result(monkeypatch: pytest.MonkeyPatch) 
     assert result.warnings == ("the audit was cut short after 0 runs",)
 
 
+@pytest.mark.slow
 def test_progress_is_told() -> None:
     told: list[dict[str, float]] = []
     explore(Ladder(climbers=3, top=140), progress=lambda numbers: told.append(dict(numbers)), audit="none")

@@ -120,6 +120,7 @@ def test_the_length_and_the_finding_stay_what_they_were() -> None:
     assert {step.actor for step in plain.trace.steps} == {"s1", "s2"}, "two of three servers are enough"
 
 
+@pytest.mark.slow
 def test_traces_do_not_depend_on_the_number_of_workers() -> None:
     one, two = (explore(VotesTwice(), workers=workers).to_json() for workers in (1, 2))
     assert one["trace"] == two["trace"]
@@ -136,6 +137,7 @@ def test_a_part_of_a_model_has_only_the_steps_that_are_allowed() -> None:
     assert "election_safety(s1, s3)" in properties, "what must hold must hold everywhere"
 
 
+@pytest.mark.slow
 def test_a_time_limit_is_kept() -> None:
     result = explore(VotesTwice(), time=3600)
     assert result.trace is not None

@@ -117,6 +117,7 @@ class Hoards(Counts):
         self.kept = str(self.at) * 2_000_000
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="the system does not tell")
 @pytest.mark.parametrize("verb", [explore, prove])
 def test_memory_is_a_limit_for_values_too(verb: Callable[..., Any]) -> None:
@@ -126,6 +127,7 @@ def test_memory_is_a_limit_for_values_too(verb: Callable[..., Any]) -> None:
     assert resident() < before + 400_000_000
 
 
+@pytest.mark.slow
 def test_a_search_after_one_that_was_ended_is_right() -> None:
     assert explore(HasManyOptions(), time=0.05).verdict is Verdict.UNDECIDED
     assert explore(Chain(length=3)).verdict is Verdict.VIOLATED

@@ -147,6 +147,7 @@ def test_in_a_search(where: str, engine: Engine) -> None:
     assert result.finding.failure.kind == "SystemExit"
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("what", RAISED)
 def test_whatever_it_is(what: str) -> None:
     model = Quits(what=what)

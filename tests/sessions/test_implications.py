@@ -130,6 +130,7 @@ def proves(history: History) -> None:
             assert found.verdict is Verdict.VIOLATED, (judged.level, anomaly, found, told)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TIMES)
 def test_small_histories(name: str) -> None:
     for history in some(islice(small(TIMES[name]), 0, None, EACH)):

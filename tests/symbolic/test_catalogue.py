@@ -16,6 +16,7 @@ MOST = share(3_000)
 """States of the largest spaces that are searched whole; others as deep as there are no more."""
 
 
+@pytest.mark.sampled(25)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_both_engines_agree(model: type[Model], params: dict[str, Any]) -> None:
     """By layers; and without them, where a search may go to its end."""

@@ -15,6 +15,7 @@ FILE = Path(climbing.__file__)
 SYMBOLIC = ("--engine", "symbolic")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("code", "args"),
     [
@@ -98,6 +99,7 @@ def test_who_was_first() -> None:
     assert " was first; " in engines
 
 
+@pytest.mark.slow
 def test_progress_goes_to_standard_error() -> None:
     with popen("explore", "raft", "--nodes", 5, *SYMBOLIC, "--progress") as process:
         line = process.stderr.readline()
@@ -105,6 +107,7 @@ def test_progress_goes_to_standard_error() -> None:
     assert " nodes" in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options", [[*SYMBOLIC, "--layers"], [*SYMBOLIC, "--no-layers"], ["--engine", "auto"]], ids=" ".join
 )

@@ -83,6 +83,7 @@ def judged(model: Model, *names: str) -> Result:
     return explore(model, engine="symbolic", properties=names)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("switches", [3, 100])
 def test_recovery(switches: int) -> None:
     """Whoever breaks while off stays off; of the states with the lamp off half are such ones."""
@@ -100,6 +101,7 @@ def test_recovery(switches: int) -> None:
         replay(result.to_json(), Cellar(switches=switches, left=1))
 
 
+@pytest.mark.slow
 def test_what_has_to_happen() -> None:
     """Every switch is turned in the end, but they need not be on at the same time."""
     result = judged(Cellar(switches=70, left=1), "turned")
@@ -148,6 +150,7 @@ def turned_by(rules: list[Any], kind: str, goal: tuple[str, int], cause: tuple[s
     return type("Turned", (Dials,), {"wish": getattr(notation, kind)(wish), **steps})
 
 
+@pytest.mark.slow
 @settings(max_examples=share(1_000))
 @given(st.lists(RULES, min_size=1, max_size=5), st.sampled_from(ENDINGS), PLACES, PLACES)
 def test_rounds(rules: list[Any], kind: str, goal: tuple[str, int], cause: tuple[str, int]) -> None:

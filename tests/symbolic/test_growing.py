@@ -76,6 +76,7 @@ def check(draw: random.Random, sifts: bool) -> None:
         assert not diagrams.minus(states, diagrams.states([list(state) for state in expected]))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("part", range(6))
 @pytest.mark.parametrize("sifts", [False, True])
 def test_nothing_is_lost_between_rounds(part: int, sifts: bool) -> None:

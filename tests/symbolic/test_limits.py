@@ -61,6 +61,7 @@ def check_partial(result: Result, stop: str) -> None:
         assert result.levels[: deep + 1] == explicit.levels
 
 
+@pytest.mark.sampled(3)
 @WAYS
 @pytest.mark.parametrize("time", [0.01, pytest.param(1.5, marks=pytest.mark.slow)])
 def test_time(layers: bool, time: float) -> None:
@@ -99,6 +100,7 @@ class Gossip(Model):
         p.best = max((note.value for note in notes if note.dst is p), default=p.best)
 
 
+@pytest.mark.sampled(2)
 @WAYS
 def test_time_while_footprints_are_compiled(layers: bool) -> None:
     """Nothing but the first state was reached, and nothing is said about it."""
@@ -108,6 +110,7 @@ def test_time_while_footprints_are_compiled(layers: bool) -> None:
     assert result.actions.keys() >= {"send"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [None, 3600.0])
 def test_a_warm_up_has_one_time_for_all_it_does(
     seconds: float | None, monkeypatch: pytest.MonkeyPatch
@@ -140,6 +143,7 @@ def test_a_warm_up_has_one_time_for_all_it_does(
         assert left[1] < seconds
 
 
+@pytest.mark.slow
 @WAYS
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="the system does not tell")
 @pytest.mark.parametrize("room", [1, 10_000_000])
@@ -147,6 +151,7 @@ def test_memory(layers: bool, room: int) -> None:
     check_partial(large(memory=resident() + room, layers=layers), "memory")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("states", [1, 10, 1_000])
 def test_states(states: int) -> None:
     """Whole levels are found at once, so they may be some more."""
@@ -258,6 +263,7 @@ def test_ctrl_c_while_python_learns(layers: bool, at: int, monkeypatch: pytest.M
     assert 1 <= result.states <= explore(Greets(climbers=2), properties=["arrives"]).states
 
 
+@pytest.mark.sampled(5)
 @WAYS
 @pytest.mark.parametrize("call", [3, 300, 30_000])
 def test_ctrl_c_at_any_time(layers: bool, call: int, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,7 +19,6 @@ from dscheck.checker.search.symbolic.explore import SymbolicSearch
 from dscheck.models.consensus.raft import Raft
 from interrupting import ctrl_c_trigger
 from rules.test_hidden_state import Global
-from sampling import large
 
 
 class Count(Node):
@@ -42,7 +41,7 @@ class Counters(Model):
         return any(c.n < 8 for c in self.all(Count))
 
 
-@large
+@pytest.mark.slow
 def test_what_only_a_long_explicit_search_would_find() -> None:
     result = explore(Counters(), engine="auto", audit="none", memory=None)
     assert result.verdict is Verdict.VIOLATED
@@ -88,6 +87,7 @@ def test_an_error_of_an_engine_is_raised_where_there_is_no_verdict(monkeypatch: 
         explore(Raft(nodes=5), engine="auto")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limits", [{"states": 50}, {"time": 0.5}], ids=str)
 def test_neither_decides(limits: dict[str, Any]) -> None:
     result = explore(Raft(nodes=5), engine="auto", audit="none", **limits)
@@ -96,6 +96,7 @@ def test_neither_decides(limits: dict[str, Any]) -> None:
     assert result.exit_code == 3
 
 
+@pytest.mark.slow
 def test_ctrl_c() -> None:
     def press(covered: Any) -> None:
         if covered.get("states", 0) > 1 and "nodes" in covered:  # both are at work, however slow the machine
@@ -116,6 +117,7 @@ def test_ctrl_c_before_anything_was_found(monkeypatch: pytest.MonkeyPatch) -> No
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "auto"])
 def test_a_late_ctrl_c_takes_nothing_away(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
     def growing(*_: object) -> Any:
@@ -169,6 +171,7 @@ def test_ctrl_c_twice_while_the_model_loops(monkeypatch: pytest.MonkeyPatch) -> 
             thread.join()  # a thread that was left in the loop would never end
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_time_ends_a_model_that_loops(engine: Engine) -> None:
     result = explore(Endless(), engine=engine, time=0.3)

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 from unittest.mock import patch
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -31,6 +32,7 @@ def warm(states: int) -> Iterator[None]:
         yield
 
 
+@pytest.mark.slow
 @settings(PATIENT)
 @given(programs(), WARMTH)
 def test_layers_agree_with_the_oracle_and_the_explicit_search(program: Program, warmth: int) -> None:

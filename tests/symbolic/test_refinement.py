@@ -90,6 +90,7 @@ def walk(seen: type[Seen]) -> Walk:
     return made()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("layers", [True, False], ids=["layers", "no layers"])
 @pytest.mark.parametrize(
     ("seen", "verdict"),

@@ -196,6 +196,7 @@ def test_runs_are_those_of_the_model(run: Run) -> None:
         value = step.state["storage1.value"]
 
 
+@pytest.mark.slow
 def test_a_run_shrinks_to_few_steps() -> None:
     counted = find(runs(LeaseLock), lambda run: any(step.state["storage1.value"] for step in run.steps))
     assert len(counted.steps) <= 8

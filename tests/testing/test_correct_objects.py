@@ -175,12 +175,14 @@ class Served:
         return await answer
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("kind", [Counters, Gives, Patient, Exits, Impatient, Served])
 def test_nothing_is_said_against_what_is_right(kind: type[Any]) -> None:
     linearizable(lambda: kind(), settings=FEW)()
 
 
+@pytest.mark.slow
 def test_things_in_a_set_are_told_apart_by_what_follows() -> None:
     @example([("in_a_set",), ("one",)], [("by_name",)])
     @linearizable(settings=FEW)
@@ -218,6 +220,7 @@ class Locked:
             return self._count
 
 
+@pytest.mark.slow
 def test_a_cancelled_call_may_take_effect_after_others() -> None:
     linearizable(Locked, cancel=True, settings=FEW)()
 
@@ -277,6 +280,7 @@ class Careless(Counter):
 """
 
 
+@pytest.mark.slow
 def test_an_installed_package_is_tested_like_any_other(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -307,6 +311,7 @@ class Imports:
         return str(loaded_late.__name__)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [Cache, Interrupted, Delegates, Imports])
 def test_all_is_as_before(kind: type[Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "loaded_late.py").write_text(

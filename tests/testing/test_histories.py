@@ -21,12 +21,14 @@ DATATYPES = [*SPECIFICATIONS, "list-append", "rw-register"]
 ANOMALIES = [(datatype, anomaly) for datatype in DATATYPES for anomaly in anomalies(datatype)]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("datatype", DATATYPES)
 @given(st.data())
 def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
     verify(data.draw(histories(datatype, keys=2))).check()
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("level", LEVELS)
 @given(st.data())
 def test_transactions_keep_the_level_that_is_asked_for(level: str, data: st.DataObject) -> None:
@@ -34,6 +36,7 @@ def test_transactions_keep_the_level_that_is_asked_for(level: str, data: st.Data
     verify(data.draw(histories(datatype, consistency=level)), consistency=[level]).check()
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("datatype", [name for name in SPECIFICATIONS if name != "bank"])
 @given(st.data())
 def test_sequentially_consistent_histories_need_no_clock(datatype: str, data: st.DataObject) -> None:
@@ -59,6 +62,7 @@ def test_some_histories_keep_no_stronger_level_than_asked_for() -> None:
         )
 
 
+@pytest.mark.sampled(25)
 @pytest.mark.parametrize(("datatype", "anomaly"), ANOMALIES)
 @given(st.data())
 def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.DataObject) -> None:
@@ -69,6 +73,7 @@ def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.Dat
         assert anomaly in {name.replace(" ", "-") for name in told}, str(outcome)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("datatype", "anomaly", "least"),
     [("register", "stale-read", 2), ("queue", "duplicate", 3), ("list-append", "write-skew", 3)],
@@ -77,6 +82,7 @@ def test_an_anomaly_shrinks_to_few_operations(datatype: str, anomaly: str, least
     assert len(find(histories(datatype, anomaly=anomaly), lambda _: True)) == least
 
 
+@pytest.mark.slow
 def test_a_failing_test_shows_the_history() -> None:
     @given(histories("queue", anomaly="duplicate"))
     def fails(history: History) -> None:
@@ -89,6 +95,7 @@ def test_a_failing_test_shows_the_history() -> None:
     assert "history=<3 operations of history (built)>" in told
 
 
+@pytest.mark.slow
 def test_operations_overlap_fail_and_are_never_answered() -> None:
     for outcome in ("fail", "info"):
         one = find(histories(), lambda history, wanted=outcome: history.operation(0).outcome == wanted)

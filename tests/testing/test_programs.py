@@ -81,11 +81,13 @@ def test_calls_fit_the_methods(program: Any) -> None:
         assert all(SHAPES[name](*arguments) for name, *arguments in client)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", SHAPES)
 def test_every_method_is_called(name: str) -> None:
     find(drawn(), lambda program: name in names(program), settings=settings(database=None, derandomize=True))
 
 
+@pytest.mark.slow
 def test_optional_parameters_are_drawn_if_they_are_named() -> None:
     many = drawn(arguments={"copies": st.just(7)})
     program = find(many, lambda program: "give" in names(program), settings=PATIENT)

@@ -41,6 +41,7 @@ def wrong(make: Callable[[], Any], **options: Any) -> str:
     return str(raised.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [broken for broken, _ in PAIRS])
 def test_a_mistake_is_found(kind: type[Any]) -> None:
     report = wrong(lambda: kind(), cancel=kind is Desk)
@@ -48,6 +49,7 @@ def test_a_mistake_is_found(kind: type[Any]) -> None:
     assert "shared_objects.py:" in report  # the lines between which the other one came in
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("kind", [mended for _, mended in PAIRS])
 def test_nothing_is_said_against_what_is_mended(kind: type[Any]) -> None:
     linearizable(lambda: kind(), settings=SOME, cancel=issubclass(kind, Desk))()
@@ -103,6 +105,7 @@ class Counter:
         self.value += 1
 
 
+@pytest.mark.slow
 def test_a_lost_update_is_found_within_a_line() -> None:
     assert "value() gave 1" in wrong(Counter)
 
@@ -148,6 +151,7 @@ class Replica:
         self._seen.value = self._value
 
 
+@pytest.mark.slow
 def test_a_specification_finds_what_clients_that_take_turns_are_told_wrongly() -> None:
     methods = ["write", "read"]
     linearizable(Replica, methods=methods, settings=SOME)()
@@ -235,6 +239,7 @@ class Limiter:
         time.sleep(0.6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [Patient, PatientTask, Limiter])
 def test_time_passes_as_in_earnest(kind: type[Any]) -> None:
     """No timeout runs out before others had their time, and clients may sleep at once."""
@@ -257,6 +262,7 @@ class Expiring:
         time.sleep(2)
 
 
+@pytest.mark.slow
 def test_a_clock_may_be_an_argument() -> None:
     assert "get() raised KeyError('a')" in wrong(Expiring)
 
@@ -301,6 +307,7 @@ class Demands:
         return len(items)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("make", "options", "text"),
     [
@@ -340,6 +347,7 @@ async def test_counter(start): return Counter(start)
 """
 
 
+@pytest.mark.slow
 def test_fixtures_reach_the_test_and_pages_are_written(tmp_path: Path) -> None:
     """Also by several processes."""
     (tmp_path / "test_counter.py").write_text(TEST, "utf-8")

@@ -93,6 +93,7 @@ def test_the_way_stays_within_the_bound() -> None:
     assert steps.index("sit(g1)") < steps.index("enter(g2)")
 
 
+@pytest.mark.slow
 def test_a_long_trace() -> None:
     """With every pair of steps looked at, this would take an hour."""
     assert len(list(arranged(moves(Random(0), 50_000, 9), ACTORS))) == 50_000

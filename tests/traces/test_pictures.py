@@ -122,6 +122,7 @@ def test_the_page_tells_the_state_after_every_step() -> None:
     assert told["waiting"][1] == [str(ASK)]
 
 
+@pytest.mark.slow
 def test_a_long_trace_makes_no_long_page() -> None:
     steps = tuple(
         Step("tick", name="tick", changes=(Change("now", str(n), str(n + 1)),)) for n in range(9_999)
@@ -212,6 +213,7 @@ def test_a_notebook_shows_the_same_page_in_a_frame() -> None:
     assert "on_hello" in result.to_html()
 
 
+@pytest.mark.slow
 @needs_browser
 @pytest.mark.parametrize(
     ("dark", "paper", "blue", "red"),
@@ -229,6 +231,7 @@ def test_a_counterexample_looks_like_one(tmp_path: Path, dark: bool, paper: str,
     assert panel.sum() > 500, "the state after the last step is told beside it"
 
 
+@pytest.mark.slow
 @needs_browser
 def test_a_telephone_shows_all_of_its_width(tmp_path: Path) -> None:
     picture = screenshot(explore(ForgetsItsVote()).to_html(), tmp_path, size=(390, 844))
@@ -236,6 +239,7 @@ def test_a_telephone_shows_all_of_its_width(tmp_path: Path) -> None:
     assert like(picture[560:], "#fff0cf").sum() > 200, "what the step changed is on it"
 
 
+@pytest.mark.slow
 @needs_browser
 @pytest.mark.parametrize(("width", "layout"), [(1500, "story"), (700, "story broad")])
 def test_the_state_makes_way_for_a_broad_diagram(tmp_path: Path, width: int, layout: str) -> None:

@@ -27,6 +27,7 @@ WALKS: list[tuple[Model, dict[str, Any]]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "request_"), [*some(WALKS)], ids=lambda value: str(value) if isinstance(value, Model) else ""
 )
@@ -48,6 +49,7 @@ def test_without_the_steps_put_aside_the_end_is_the_same(model: Model, request_:
     assert shorter >= 1, "walks wander"
 
 
+@pytest.mark.slow
 def test_a_shortest_trace_needs_all_of_its_steps_and_not_all_that_they_do() -> None:
     result = explore(ForgetsItsVote())
     assert result.trace is not None
