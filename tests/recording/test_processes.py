@@ -28,7 +28,7 @@ with_redis = pytest.mark.parametrize("name", [on("redis")])
 
 
 def recorded(folder: Path, name: str, work: type[Workload], **options: object) -> History:
-    run = Run(database=system_class(name), workload=work(2), seconds=0.3, processes=3, **options)
+    run = Run(database=system_class(name), workload=work(2), seconds=0, processes=3, **options)
     return read(run.record(folder / "run"))
 
 

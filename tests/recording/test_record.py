@@ -17,6 +17,7 @@ import pytest
 from command import dscheck, popen
 from dscheck import Verdict, read, verify
 from dscheck.checker.errors import DscheckError
+from dscheck.recording.matrix import table
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import descendants, give, in_order, prepare, wait_until
 from dscheck.recording.run import Run
@@ -28,9 +29,10 @@ from recording.conftest import FOREVER
 
 
 def recorded(folder: Path, name: str, work: str, level: str = "", **options: object) -> Path:
-    """The folder of a short run, in which clients meet all the time."""
+    """The folder of a short run, in which clients meet all the time; each fault happens once."""
+    seconds = 0.5 if "faults" in options else 0
     run = Run(
-        database=system_class(name), workload=workload_class(work)(2), level=level, seconds=0.5, **options
+        database=system_class(name), workload=workload_class(work)(2), level=level, seconds=seconds, **options
     )
     run.record(folder / "run")
     return folder / "run"
@@ -86,7 +88,8 @@ def test_who_listens_and_says_nothing_is_no_server(name: str, monkeypatch: pytes
 
 
 @pytest.mark.parametrize("name", [on("postgres"), on("mariadb")])
-def test_a_server_of_the_users_own_is_left_as_it_was(name: str, tmp_path: Path) -> None:
+def test_a_server_of_the_users_own_is_left_as_it_was(name: str, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(table, "SCHEDULES", table.SCHEDULES[:2])  # on a URL they are played one by one
     with system_class(name).started() as theirs:
         recorded(tmp_path, name, "counter", url=theirs.url)
         assert dscheck("matrix", theirs.url, "--isolation", "serializable", "--times", 1).exit_code == 0
