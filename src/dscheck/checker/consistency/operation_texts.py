@@ -84,7 +84,7 @@ def micro_text(operation: tuple[str, Any, Any]) -> str:
 
 
 _OTHERS: Final = re.compile(
-    r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?|nil|null|None|[Tt]rue|[Ff]alse"
+    r"[+-]?([0-9]++\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?|nil|null|None|[Tt]rue|[Ff]alse"
 )
 """Texts that look like numbers, nil or truth values."""
 

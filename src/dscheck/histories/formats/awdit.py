@@ -21,7 +21,7 @@ SUMMARY: Final = "AWDIT's test text: `r key value`, with ----- and ===== between
 CHECKED: Final = True
 """The engine's reader sees to it that the history is sound."""
 
-_EVENTS: Final = re.compile(rb"\s*(?:[-=]+\s*\n\s*)*[rw][ \t]+\d+[ \t]+-?\d+\s*(?:\n|$)")
+_EVENTS: Final = re.compile(rb"\s*(?:[-=]+[^\S\n]*\n\s*)*+[rw][ \t]+\d+[ \t]+-?\d+\s*(?:\n|$)")
 
 
 def recognises(head: bytes, path: Path) -> int:

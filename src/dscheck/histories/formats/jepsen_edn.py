@@ -16,13 +16,13 @@ NAME: Final = "jepsen-edn"
 SUMMARY: Final = "Jepsen, Knossos, Elle and Porcupine's kv: EDN maps with :type, :f, :value, :process"
 CHECKED: Final = True
 
-_COMMENTS: Final = re.compile(rb"(?:\s|,|;[^\n]*\n)*")
+_COMMENTS: Final = re.compile(rb"\A(?:\s|,|;[^\n]*\n)*+")
 _OPENING: Final = re.compile(rb"[\[(]?(?:\s|,|;[^\n]*\n)*(?:#[\w.:/-]+\s*)?\{\s*:")
 
 
 def recognises(head: bytes, path: Path) -> int:
     """By the first map, and a type in it."""
-    start = _COMMENTS.sub(b"", head.removeprefix(b"\xef\xbb\xbf"), count=1)
+    start = _COMMENTS.sub(b"", head.removeprefix(b"\xef\xbb\xbf"))
     if not _OPENING.match(start):
         return 0
     return 95 if re.search(rb":type\s+:(invoke|ok|info|fail)", start) else 20

@@ -21,12 +21,12 @@ NAME: Final = "jepsen-log"
 SUMMARY: Final = "Jepsen's history.txt and jepsen.log: 0 :invoke :read nil"
 CHECKED: Final = True
 
-_OF_ETCD: Final = re.compile(rb"^\s*[^\s{\[(].*jepsen\.util - ", re.MULTILINE)
+_OF_ETCD: Final = re.compile(rb"^[^\S\n]*+[^\s{\[(].*jepsen\.util - ", re.MULTILINE)
 """Not where an operation of another format quotes it."""
 _EVENT: Final = re.compile(
     rb"^([^\s{\[(].*\bjepsen\.util:?\s+)?(\d+|:\w+)\s+:(invoke|ok|fail|info)\s+:", re.MULTILINE
 )
-_LOG: Final = re.compile(rb"^[^\s{\[(].*\b(INFO|WARN)\b.*\bjepsen[. ]", re.MULTILINE)
+_LOG: Final = re.compile(rb"^[^\s{\[(](?>.*?\b(INFO|WARN)\b).*\bjepsen[. ]", re.MULTILINE)
 """A log whose operations begin later."""
 
 

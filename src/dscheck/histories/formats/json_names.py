@@ -23,7 +23,7 @@ _LOOKED_AT: Final = 16
 _FAR: Final = 16
 """Pieces after which only the first operation is looked at, however long it is."""
 _LONGEST: Final = 64
-_OUTSIDE: Final = re.compile(rb'["{}\[\],]|\n\s*(?=\S)')
+_OUTSIDE: Final = re.compile(rb'["{}\[\],]|\n\s*+')
 _INSIDE: Final = re.compile(rb'[^"\\]*(?:\\.[^"\\]*)*', re.DOTALL)
 
 
@@ -49,6 +49,13 @@ class Names:
     _escaped: int = 0
     """Bytes of the next piece that a backslash at the end of the last one escapes: 1 or none."""
 
+    @property
+    def is_past_first(self) -> bool:
+        """Whether the first operation has ended, or the text does not start with one."""
+        if not self.operation:
+            return self._begun and not self.in_list
+        return self.operation > 1 or self._depth <= 0
+
     def feed(self, piece: bytes) -> Iterator[Names]:
         """Itself, for each name in the next bytes."""
         if not self._begun:
@@ -58,7 +65,8 @@ class Names:
         while found := _OUTSIDE.search(piece, at) if self._name is None else _INSIDE.match(piece, at):
             at = found.end()
             if self._name is None:
-                self._outside(found[0])
+                if at < len(piece) or not found[0].isspace():  # blanks at the end may precede nothing
+                    self._outside(found[0])
                 continue
             self._keep(found[0])
             if at == len(piece):
@@ -116,3 +124,5 @@ def names(path: Path) -> Iterator[Names]:
             if name.operation > (_LOOKED_AT if number < _FAR else 1):
                 return
             yield name
+        if number >= _FAR and found.is_past_first:
+            return

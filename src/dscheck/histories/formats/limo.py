@@ -36,7 +36,7 @@ _CALLS: Final = {
 }
 _TOKEN: Final = re.compile(r"(?!-?\d+$)[^\s()]+")
 _OBJECT: Final = re.compile(rb"^#\s*@object\s", re.MULTILINE)
-_CALL: Final = re.compile(rb"^\s*\[\d+\]\s*call\s", re.MULTILINE)
+_CALL: Final = re.compile(rb"^[^\S\n]*+\[\d+\]\s*call\s", re.MULTILINE)
 
 
 def recognises(head: bytes, path: Path) -> int:

@@ -149,7 +149,7 @@ class NatsSession(Consumer):
                     break
         told = self._whole(self._reader.read(int(words[-1]) + 2))
         head = int(words[-2]) if words[0] == b"HMSG" else 0
-        self._headers = dict(re.findall("(.+): (.+)\r", told[:head].decode()))
+        self._headers = dict(re.findall("(?m)^([^:\n]+): (.+)\r", told[:head].decode()))
         self._reply_to = words[3].decode()
         if told.startswith(b"NATS/1.0 503"):
             self.close()
