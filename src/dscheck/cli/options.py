@@ -48,7 +48,7 @@ def seconds(text: str) -> float:
 
 
 def size(text: str) -> int:
-    """The type of an option: an amount of memory such as 500M or 2G."""
+    """The type of an option: a number of bytes such as 500M or 2G."""
     prefixes = {prefix: 1024**power for power, prefix in enumerate(["", "k", "m", "g", "t"])}
     units = {f"{prefix}{unit}": factor for prefix, factor in prefixes.items() for unit in ("", "b", "ib")}
     return max(1, int(_quantity(text, units, "an amount such as 500M or 2G", _MOST // 2)))

@@ -12,6 +12,7 @@ import click
 from dscheck.checker.line import Line
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import option
+from dscheck.cli.options import size
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats, read
@@ -22,6 +23,14 @@ _SECTION: Final = "How the history is read"
 def reading_options(command: Callable[..., Any], *, format_flag: str = "--format") -> Callable[..., Any]:
     """A decorator: the options that `read_history` takes."""
     for add in (
+        option(
+            _SECTION,
+            "--max-size",
+            type=size,
+            metavar="B",
+            help="Refuse a file that decompresses to more.  [default: 1G, or 100 times its size]",
+        ),
+        option(_SECTION, "--max-line", type=size, metavar="B", help="Refuse a longer line.  [default: 1G]"),
         option(
             _SECTION,
             "--truncated",
@@ -80,7 +89,7 @@ def spelled(format_flag: str) -> Iterator[None]:
     """Errors name options as they are typed; `format_flag` is the option that names a format."""
 
     def typed(name: str, value: str) -> str:
-        flag = format_flag if name == "format" else f"--{name}"
+        flag = format_flag if name == "format" else f"--{name.replace('_', '-')}"
         return flag if value in ("", "True") else f"{flag} {value}"
 
     try:

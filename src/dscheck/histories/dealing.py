@@ -19,6 +19,7 @@ from dscheck.histories.files import PIECE, streamed
 from dscheck.histories.formats.draining import without_drains
 from dscheck.histories.history import History
 from dscheck.histories.reading import Source, only_file, streaming_format
+from dscheck.histories.size_limits import size_limits
 
 _PILES: Final = 1024
 """Of one pass, at most: with a billion operations each has a million, and their buffers take 64 MB."""
@@ -88,7 +89,10 @@ class DealtHistory:
         self, source: Source | Sequence[Source], folder: Path, format: str | None = None, **options: Any
     ) -> None:
         self._stems = (str(folder / f"pile-{number}") for number in count())
-        with streamed(only_file(source), folder / "beginning") as (beginning, self._text):
+        with (
+            size_limits(options.pop("max_line", None), options.pop("max_size", None)),
+            streamed(only_file(source), folder / "beginning") as (beginning, self._text),
+        ):
             module = streaming_format(beginning, format, options)
             self.sample: History = module.read(beginning, self._parse, **options)
             """A few operations of each kind: what is recognised in them would be in the whole."""

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import gzip
-import shutil
 import stat
 import sys
 import tempfile
 import threading
 import zlib
 from collections.abc import Generator, Iterator, Sequence
-from contextlib import ExitStack, closing, contextmanager
-from io import BufferedReader, RawIOBase
+from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import lru_cache, partial
+from io import BufferedReader, BytesIO, RawIOBase
 from itertools import chain, islice
 from pathlib import Path
-from typing import IO, Final, cast
+from typing import IO, Any, Final, cast
 
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.size_limits import Meter, SizeLimits, current_limits
 
 PIECE: Final = 1 << 18
 """How much is read at once, in bytes: what stays in the processor's cache until it has been parsed."""
@@ -25,6 +26,8 @@ STANDARD_INPUT: Final = Path("-")
 _BEGINNING: Final = 16
 """Pieces of a stream by which its format is recognised."""
 _GZIP: Final = b"\x1f\x8b"
+_LOOKAHEAD: Final = 1 << 23
+"""Bytes of a compressed stream that are kept, so that they can be scanned like a file."""
 
 
 def head(path: Path, size: int = 1 << 16) -> bytes:
@@ -54,25 +57,81 @@ def progress() -> str:
 
 
 def pieces(path: Path, size: int = PIECE) -> Generator[bytes]:
-    """All bytes, decompressed, in pieces of about this size.  Raises HistoryError if they cannot be read."""
+    """All bytes, decompressed, in pieces of about this size.
+
+    A file that looks as if it will exceed a size limit is first scanned in constant memory, so that it is
+    refused before the caller has kept gigabytes of it.  Raises HistoryError if it is, or cannot be read.
+    """
     _progress.name, _progress.read = path.name, 0
-    read = 0  # others may be read in between
-    with opened(path) as file:
-        while piece := file.read(size):
-            _progress.read = read = read + len(piece)
+    limits = current_limits()
+    with _read_errors(path), _buffered(path) as stored:
+        source, meter = _Source(stored), Meter(path, limits)
+        if _is_stream(path):
+            start = source.look_ahead() if source.is_gzip else b""
+            scannable, scan = len(start), partial(_scan_start, start, path, limits)
+        else:
+            status = path.stat()
+            scannable, scan = status.st_size, partial(_scan_file, path, limits, status.st_mtime_ns)
+        for piece in source.pieces(size, meter):
+            if scannable and meter.is_suspect(scannable):
+                scan()
+                scannable = 0
+            _progress.read = meter.size  # others may be read in between
             yield piece
 
 
+class _Source:
+    """The stored bytes of a file or a stream, counted as they are read."""
+
+    def __init__(self, stored: BufferedReader) -> None:
+        self._stored = stored
+        self._ahead = BytesIO()
+        self._count = 0
+        self.is_gzip = stored.peek(2).startswith(_GZIP)
+
+    def look_ahead(self) -> bytes:
+        """The first bytes, which `read` still returns."""
+        self._ahead = BytesIO(self._stored.read(_LOOKAHEAD))
+        return self._ahead.getvalue()
+
+    def read(self, size: int) -> bytes:
+        piece = self._ahead.read(size)
+        piece += self._stored.read(size - len(piece))
+        self._count += len(piece)
+        return piece
+
+    def pieces(self, size: int, meter: Meter) -> Iterator[bytes]:
+        """The decompressed bytes, each piece after the meter has accepted it."""
+        file: Any = gzip.GzipFile(fileobj=cast("IO[bytes]", self), mode="rb") if self.is_gzip else self
+        while piece := file.read(size):
+            meter.add(piece, self._count)
+            yield piece
+
+
+def _scan(stored: BufferedReader, path: Path, limits: SizeLimits) -> None:
+    """Read to the end and keep nothing.  Raises HistoryError at a size limit."""
+    for _ in _Source(stored).pieces(PIECE, Meter(path, limits)):
+        pass
+
+
+def _scan_start(start: bytes, path: Path, limits: SizeLimits) -> None:
+    """Scan the first bytes of a compressed stream."""
+    with suppress(EOFError):  # the stream goes on
+        _scan(BufferedReader(cast("RawIOBase", BytesIO(start))), path, limits)
+
+
+@lru_cache(maxsize=16)
+def _scan_file(path: Path, limits: SizeLimits, _modified: int) -> None:
+    """Scan a file, but only once: recognising its format opens it several times."""
+    with path.open("rb") as stored:
+        _scan(stored, path, limits)
+
+
 @contextmanager
-def opened(path: Path) -> Iterator[IO[bytes] | gzip.GzipFile]:
-    """A file to read, decompressed if its first bytes are gzip's; whatever goes wrong is a HistoryError."""
+def _read_errors(path: Path) -> Iterator[None]:
+    """Turn errors of reading and decompression into HistoryError."""
     try:
-        with _buffered(path) as plain:
-            if not plain.peek(2).startswith(_GZIP):
-                yield plain
-            else:
-                with gzip.GzipFile(fileobj=plain) as file:
-                    yield file
+        yield
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise HistoryError(
             f"the compressed data are damaged ({error})", file=path, fix="copy or compress the file again"
@@ -138,12 +197,11 @@ def _is_stream(path: Path) -> bool:
 
 
 def _copy(stream: Path, copy: Path) -> None:
-    try:
-        with copy.open("wb") as into:
-            if stream == STANDARD_INPUT:
-                shutil.copyfileobj(sys.stdin.buffer, into)
-            else:
-                with stream.open("rb") as from_:
-                    shutil.copyfileobj(from_, into)
-    except OSError as error:
-        raise HistoryError(f"cannot be read: {error.strerror or error}", file=stream) from error
+    """Copy the bytes as they are stored; a line that is too long is refused before it fills the disk."""
+    name = Path("standard input") if stream == STANDARD_INPUT else stream
+    meter = Meter(name, current_limits())
+    with _read_errors(name), copy.open("wb") as into, ExitStack() as stack:
+        stored = sys.stdin.buffer if stream == STANDARD_INPUT else stack.enter_context(stream.open("rb"))
+        for piece in iter(partial(stored.read, PIECE), b""):
+            meter.add(piece, meter.size + len(piece))
+            into.write(piece)

@@ -18,6 +18,7 @@ from dscheck.checker.stored import RUN
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.files import head, seekable
 from dscheck.histories.history import History
+from dscheck.histories.size_limits import size_limits
 from dscheck.histories.validation import validate
 
 Source = str | os.PathLike[str]
@@ -92,13 +93,28 @@ def format_module(name: str) -> ModuleType:
     return known[name]
 
 
-def read(source: Source | Sequence[Source], format: str | None = None, **options: Any) -> History:
+def read(
+    source: Source | Sequence[Source],
+    format: str | None = None,
+    *,
+    max_line: int | None = None,
+    max_size: int | None = None,
+    **options: Any,
+) -> History:
     """A history from a file, from several files of one history, or from a folder of such files.
 
     Gzip is recognised, and pipes are copied first.  `options` are those of the format's reader.  Raises
     HistoryError for whatever cannot be read, is of no known format, or is a history that no system can
     produce.  What a user should know of how it was read is in `hints["warnings"]`.
+
+    `max_line` limits the bytes of a line (default: 1 GiB), and `max_size` the decompressed bytes of a file
+    (default: 1 GiB or 100 times its stored size, whichever is more).
     """
+    with size_limits(max_line, max_size):
+        return _history_in(source, format, options)
+
+
+def _history_in(source: Source | Sequence[Source], format: str | None, options: dict[str, Any]) -> History:
     sources = [source] if isinstance(source, str | os.PathLike) else source
     files = _files(sources)
     found, others = _without_others(files) if any(map(os.path.isdir, sources)) else (files, [])

@@ -15,6 +15,7 @@ from dscheck.histories.formats.columns.mapping import parse
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.columns.tables import history_of
 from dscheck.histories.history import History
+from dscheck.histories.size_limits import current_limits
 
 NAME: Final = "parquet"
 SUMMARY: Final = "tables in Parquet, as with csv; needs pyarrow"
@@ -34,6 +35,7 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     pyarrow, parquet = (library(module, "Parquet", path) for module in ("pyarrow", "pyarrow.parquet"))
     try:
         with parquet.ParquetFile(path) as found:
+            current_limits().check_size(path, _decoded_size(found.metadata), path.stat().st_size)
             headers = found.schema_arrow.names
             cells: list[list[Any]] = [[] for _ in headers]
             for batch in found.iter_batches(AT_ONCE):
@@ -43,6 +45,13 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     except (pyarrow.ArrowException, OSError, UnicodeDecodeError, ValueError, OverflowError) as error:
         raise HistoryError(f"no table that pyarrow can read: {str(error)[:200]}", file=path) from None
     return history_of(Table.of(path, NAME, headers, cells, lines, wanted))
+
+
+def _decoded_size(metadata: Any) -> int:
+    """Bytes after decompression; at least one for each value, since runs of equal values take none."""
+    groups = map(metadata.row_group, range(metadata.num_row_groups))
+    chunks = (group.column(at) for group in groups for at in range(group.num_columns))
+    return sum(max(chunk.total_uncompressed_size, chunk.num_values) for chunk in chunks)
 
 
 def _plain(pyarrow: Any, column: Any) -> Any:
