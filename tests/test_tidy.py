@@ -48,7 +48,7 @@ LAYERS = [
     ["dscheck.checker.specifications"],
     ["dscheck.checker.notation"],
     ["dscheck.checker.catalogue"],
-    ["dscheck._engine", "dscheck.checker.interrupts", "dscheck.checker.cluster"],
+    ["dscheck._engine", "dscheck.checker.interrupts", "dscheck.checker.resources", "dscheck.checker.cluster"],
     ["dscheck.histories"],
     ["dscheck.recording"],
     ["dscheck.checker.consistency"],

@@ -18,8 +18,8 @@
 //! * `isolation`: transactions, their dependencies and levels;
 //! * `sessions`: what clients may expect of reads that lag behind.
 //!
-//! `digraph`, `components`, `hashing`, `large_pages`, `records` and `watch` serve them all, and `python` is the only part
-//! that knows Python.
+//! `digraph`, `components`, `hashing`, `large_pages`, `memory`, `records` and `watch` serve them all, and `python` is
+//! the only part that knows Python.
 #![deny(unsafe_op_in_unsafe_fn)]
 
 mod components;
@@ -32,6 +32,7 @@ mod large_pages;
 mod layout;
 mod linearizability;
 mod liveness;
+mod memory;
 mod monitors;
 mod patches;
 mod python;
@@ -48,5 +49,6 @@ use pyo3::prelude::*;
 
 #[pymodule]
 fn _engine(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    memory::limit_arenas();
     python::register(module)
 }

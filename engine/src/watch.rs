@@ -3,6 +3,8 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use crate::memory::has_room;
+
 /// Why a computation was given up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stop {
@@ -99,8 +101,7 @@ impl<'a> Watch<'a> {
 
     /// Whether there is memory for so many more bytes.
     pub fn affords(&self, bytes: u64) -> Result<(), Stop> {
-        let is_enough = |most| resident_bytes().is_none_or(|used| used.saturating_add(bytes) <= most);
-        if self.memory.is_none_or(is_enough) { Ok(()) } else { Err(Stop::Memory) }
+        if has_room(self.memory, bytes) { Ok(()) } else { Err(Stop::Memory) }
     }
 
     /// A violation is known: there is time to say which, though it be over; but only once.
@@ -108,18 +109,4 @@ impl<'a> Watch<'a> {
         let until = Instant::now() + self.grace.take();
         self.deadline.set(self.deadline.get().map(|deadline| deadline.max(until)));
     }
-}
-
-/// Resident memory of this process, where the system tells.
-#[cfg(target_os = "linux")]
-pub fn resident_bytes() -> Option<u64> {
-    const PAGE_BYTES: u64 = 4096;
-    let pages: u64 =
-        std::fs::read_to_string("/proc/self/statm").ok()?.split_whitespace().nth(1)?.parse().ok()?;
-    Some(pages * PAGE_BYTES)
-}
-
-#[cfg(not(target_os = "linux"))]
-pub fn resident_bytes() -> Option<u64> {
-    None
 }

@@ -43,6 +43,18 @@ class KeepInterrupts:
 def resident_bytes() -> int | None:
     """Bytes of memory that the process takes; None where the system does not tell."""
 
+def address_space_left() -> int | None:
+    """Bytes that can still be mapped under `ulimit -v` and `ulimit -d`; None if neither is set."""
+
+def address_space_ran_out() -> bool:
+    """Whether a memory check has failed because of `ulimit` since the last call."""
+
+def has_room(limit: int) -> bool:
+    """Whether the process is within `limit` bytes of resident memory, and not close to a `ulimit`."""
+
+def set_last_resort(exit: tuple[str, int] | None) -> None:
+    """Set the message and the exit status for a failed allocation in the engine; None: abort."""
+
 def limit_memory(most: int | None) -> None:
     """How many bytes the process may have from now on: where the engine would take many at once, it raises
     MemoryError first."""

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from dscheck.checker.search import limits
+from dscheck.checker import resources as limits
 
 Files = dict[str, str]
 

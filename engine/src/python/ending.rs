@@ -7,7 +7,9 @@ use pyo3::prelude::*;
 
 use super::interrupts::{Signals, watched};
 use super::search::{Search, State, StepTuple, tuple_of};
+use crate::components::Steps;
 use crate::liveness::{self, Broken, Fairness, Question, StateGraph, Stuck};
+use crate::memory::can_map;
 use crate::search::{Halt, Limits, state_graph};
 use crate::watch::Stop;
 
@@ -53,6 +55,9 @@ fn at_home(states: &[u64]) -> Vec<u32> {
     states.iter().map(|&state| state as u32).collect()
 }
 
+/// About what the search for components and cycles allocates.
+const BYTES_PER_STATE: u64 = 48;
+
 fn question_from(name: &str) -> PyResult<Question> {
     Question::from_name(name).ok_or_else(|| PyValueError::new_err(format!("there is no property {name:?}")))
 }
@@ -89,6 +94,9 @@ pub fn judge(
     for (&question, answers) in questions.iter().zip(&answers) {
         let left = until.map(|until| until.saturating_duration_since(Instant::now()).as_secs_f64());
         let found = watched(py, &signals, (left, memory), |watch| {
+            if !can_map(BYTES_PER_STATE * graph.len() as u64) {
+                return Err(Stop::Memory);
+            }
             liveness::judge(&graph, &fairness, &levels, question, answers, watch)
         });
         match found {

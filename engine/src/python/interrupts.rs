@@ -7,7 +7,8 @@ use std::sync::{Mutex, PoisonError};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError};
 use pyo3::prelude::*;
 
-use crate::watch::{self, Watch};
+use crate::memory;
+use crate::watch::Watch;
 
 /// In the place of `sys.unraisablehook`, which hears of errors in callbacks, where nobody can catch them.
 ///
@@ -82,7 +83,32 @@ pub fn watched<T: Send>(
 /// Bytes of memory that the process takes; None where the system does not tell.
 #[pyfunction]
 pub fn resident_bytes() -> Option<u64> {
-    watch::resident_bytes()
+    memory::resident_bytes()
+}
+
+/// Bytes that can still be mapped under `ulimit -v` and `ulimit -d`; None if neither is set.
+#[pyfunction]
+pub fn address_space_left() -> Option<u64> {
+    memory::address_space_left()
+}
+
+/// Whether a memory check has failed because of `ulimit` since the last call.
+#[pyfunction]
+pub fn address_space_ran_out() -> bool {
+    memory::address_space_ran_out()
+}
+
+/// Whether the process is within `limit` bytes of resident memory, and not close to a `ulimit`.
+#[pyfunction]
+pub fn has_room(limit: u64) -> bool {
+    memory::has_room(Some(limit), 0)
+}
+
+/// Sets the message and the exit status for a failed allocation in the engine; None: abort.
+#[pyfunction]
+#[pyo3(signature = (exit))]
+pub fn set_last_resort(exit: Option<(String, i32)>) {
+    memory::set_last_resort(exit);
 }
 
 /// Bytes that the process may have.
@@ -98,8 +124,7 @@ pub fn limit_memory(most: Option<u64>) {
 /// Raises MemoryError if so many more bytes would be too many: to be asked before much is taken at once.
 pub fn afford(bytes: usize) -> PyResult<()> {
     let most = MOST.load(Ordering::Relaxed);
-    if most < u64::MAX && watch::resident_bytes().is_some_and(|used| used.saturating_add(bytes as u64) > most)
-    {
+    if most < u64::MAX && !memory::has_room(Some(most), bytes as u64) {
         return Err(PyMemoryError::new_err("more than the limit allows"));
     }
     Ok(())

@@ -25,6 +25,10 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<interrupts::KeepInterrupts>()?;
     module.add_function(wrap_pyfunction!(interrupts::limit_memory, module)?)?;
     module.add_function(wrap_pyfunction!(interrupts::resident_bytes, module)?)?;
+    module.add_function(wrap_pyfunction!(interrupts::address_space_left, module)?)?;
+    module.add_function(wrap_pyfunction!(interrupts::address_space_ran_out, module)?)?;
+    module.add_function(wrap_pyfunction!(interrupts::has_room, module)?)?;
+    module.add_function(wrap_pyfunction!(interrupts::set_last_resort, module)?)?;
     module.add("Contradiction", module.py().get_type::<rules::Contradiction>())?;
     module.add("ModelChanged", module.py().get_type::<host::ModelChanged>())?;
     module.add("WorkerLost", module.py().get_type::<cluster::WorkerLost>())?;

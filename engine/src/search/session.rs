@@ -19,9 +19,9 @@ use super::space::Space;
 use super::task::{Context, Questions, Task};
 use crate::expand::{Expander, Miss, TreeSet};
 use crate::layout::Fit;
+use crate::memory::{has_room, room_for_stacks};
 use crate::records::Record;
 use crate::rules::Told;
-use crate::watch::resident_bytes;
 
 /// Why the loop cannot go on.
 pub enum Halt {
@@ -301,11 +301,10 @@ impl<'h> Session<'h> {
     pub fn affords(&self, more: usize) -> bool {
         let roots = self.space.store.roots();
         let growth = self.space.store.growth(more) as u64;
-        let is_enough = |limit: u64| resident_bytes().is_none_or(|used| used + growth <= limit);
         // Where more can be had from the disk, the limit is not touched.
         let limit = self.limits.memory.map(|limit| if roots.can_spill() { limit / 10 * 9 } else { limit });
         let is_few = |most: usize| roots.len() - roots.archived() <= most;
-        limit.is_none_or(is_enough) && self.limits.recent.is_none_or(is_few)
+        has_room(limit, growth) && self.limits.recent.is_none_or(is_few)
     }
 }
 
@@ -325,14 +324,15 @@ impl Pulse<'_> {
             return Ok(());
         }
         self.last = now;
-        if let (Some(limit), Some(used)) = (self.limits.memory, resident_bytes()) {
-            if used > limit {
-                return Err(Halt::Stop(Stop::Memory));
-            }
+        if !has_room(self.limits.memory, 0) {
+            return Err(Halt::Stop(Stop::Memory));
         }
         self.host.pulse(progress)
     }
 }
+
+/// The stack of a worker thread, as Rust has it by default.
+const STACK_BYTES: usize = 2 << 20;
 
 /// Shares the tasks among the expanders, one thread each.  The calling thread works too, and pulses between tasks,
 /// and once more where a task heard that time is over.
@@ -344,6 +344,7 @@ fn run<T: Task>(
 ) -> Result<(), Halt> {
     let (first, others) = expanders.split_first_mut().expect("there is at least one worker");
     let helpers = others.len().min(tasks.len().saturating_sub(1));
+    let helpers = if helpers > 0 { helpers.min(room_for_stacks() / STACK_BYTES) } else { 0 };
     // Claimed in order, so that each worker meets the tasks in canonical order.
     let queue: Vec<Mutex<&mut T>> = tasks.iter_mut().map(|task| Mutex::new(&mut **task)).collect();
     let claimed = AtomicUsize::new(0);
@@ -353,7 +354,8 @@ fn run<T: Task>(
     };
     let outcome = std::thread::scope(|scope| {
         for expander in &mut others[..helpers] {
-            scope.spawn(|| {
+            // If a thread cannot be started, the others do its share.
+            let _ = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || {
                 while let Some(task) = claim() {
                     do_task(task, expander);
                 }

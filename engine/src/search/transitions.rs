@@ -8,6 +8,7 @@ use super::session::{Halt, Session};
 use super::task::{Context, Questions, Task};
 use crate::expand::{Expander, Status, Target};
 use crate::liveness::{Answers, StateGraph};
+use crate::memory::can_map;
 use crate::rules::Leaf;
 use crate::store::hash;
 
@@ -25,6 +26,9 @@ pub fn state_graph(
     let states = session.space.store.len() as u32;
     // With symmetry one of so many steps is kept, on average.
     let orbit = (session.space.count(0..states as usize) as usize / states.max(1) as usize).max(1);
+    if !can_map(4 * u64::from(states) + 8 * (steps / orbit) as u64) {
+        return Err(Halt::Stop(Stop::Memory));
+    }
     let mut graph = StateGraph::with_capacity(states as usize, steps / orbit);
     let mut answers: Vec<Answers> = asked.iter().map(|_| Answers::default()).collect();
     session.progress.states = u64::from(states);

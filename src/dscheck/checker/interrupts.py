@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import signal
 import sys
 import time
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import copy_context
@@ -12,7 +14,8 @@ from functools import wraps
 from threading import Event, Thread, current_thread, main_thread
 from typing import Final, ParamSpec, TypeVar
 
-from dscheck._engine import KeepInterrupts, limit_memory, resident_bytes
+from dscheck._engine import KeepInterrupts, address_space_left, has_room, limit_memory, resident_bytes
+from dscheck.checker.errors import DscheckError
 
 _Given = ParamSpec("_Given")
 _Result = TypeVar("_Result")
@@ -28,6 +31,8 @@ _PAUSE: Final = 0.02
 """Seconds between two looks at the memory."""
 _AGAIN: Final = 0.5
 """Seconds until an alarm rings again: whoever heard it has long ended by then."""
+_NEARLY_FULL: Final = 32 << 20
+"""With fewer bytes of address space left, threads and shared libraries may fail to load."""
 
 
 @contextmanager
@@ -78,6 +83,30 @@ def interruptible(function: Callable[_Given, _Result]) -> Callable[_Given, _Resu
     return apart
 
 
+def exceeds_ulimit(error: BaseException) -> bool:
+    """Whether an error, or one that caused it, means that `ulimit -v` or `ulimit -d` is exhausted.
+
+    Only some code raises MemoryError: a thread raises RuntimeError, and a shared library ImportError.
+    """
+    left = address_space_left()
+    if left is None:
+        return False
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, MemoryError) or getattr(cause, "errno", None) == errno.ENOMEM:
+            return True
+        if isinstance(cause, ImportError | OSError) and "failed to map" in str(cause):
+            return True
+        cause = cause.__cause__ or cause.__context__
+    return left < _NEARLY_FULL and not isinstance(error, DscheckError | OSError)
+
+
+def raise_if_out_of_memory(error: BaseException) -> None:
+    """Raise LimitReached for a MemoryError of the user's code under `ulimit`: it is no fault of that code."""
+    if isinstance(error, MemoryError) and address_space_left() is not None:
+        raise LimitReached("memory") from error
+
+
 def interrupt(thread: Thread) -> None:
     """Raise KeyboardInterrupt in whatever Python code another thread runs, as Ctrl-C does in the main one."""
     import ctypes  # seldom needed, and slow to import
@@ -103,7 +132,7 @@ class Alarm(Thread):
     def run(self) -> None:
         """Look, and ring."""
         while not self._over.wait(_AGAIN if self.reached else _PAUSE):
-            if self._memory is not None and (resident_bytes() or 0) > self._memory:
+            if self._memory is not None and not has_room(self._memory):
                 self.reached = self.reached or "memory"
             if self._end is not None and time.monotonic() >= self._end:
                 self.reached = self.reached or "time"
@@ -174,6 +203,8 @@ def limited(seconds: float | None = None, memory: int | None = None) -> Iterator
     checks that look at their limits themselves still end.
     """
     limit = Limit(seconds, memory)
+    if memory is not None and resident_bytes() is None:
+        warnings.warn("the memory limit is not enforced: this system reports no memory use", stacklevel=1)
     has_none = seconds is None and memory is None
     if has_none or _SIGNAL is None or current_thread() is not main_thread():
         yield limit

@@ -14,6 +14,7 @@ from dscheck.checker.files import back_up
 from dscheck.checker.line import Line
 from dscheck.cli.console import show, tell
 from dscheck.cli.help_sections import SectionedCommand, option
+from dscheck.cli.memory import default_memory_limit
 from dscheck.cli.reading import read_history, reading_options, spelled
 from dscheck.cli.writing import check_place, check_replaceable, is_stdout
 from dscheck.histories.history import History
@@ -65,8 +66,9 @@ def convert(
     if not force and target.is_file():
         with spelled("--to"):
             check_replaceable(target, "TARGET", output_format(target, to))
-    history = read_history(source, format_flag=_FROM, **options)
-    with spelled("--to"):
+    with default_memory_limit():
+        history = read_history(source, format_flag=_FROM, **options)
+    with default_memory_limit(), spelled("--to"):
         lost = _write(history, target, to, lossy, force)
     told = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"
     lines = [Line("good", told), *(Line("warning", f"lost: {what}") for what in lost)]

@@ -25,6 +25,7 @@ from dscheck.checker.spelling import hint, meant, near
 from dscheck.checker.verdict import EXIT_BUG, Verdict
 from dscheck.checker.version import version
 from dscheck.cli.console import prepare, show, silence, tell
+from dscheck.cli.memory import memory_guard
 from dscheck.cli.starting import importing
 
 _ARGUMENTS: Final = "dscheck.arguments"
@@ -100,7 +101,7 @@ class Dscheck(click.Group):
 
     def invoke(self, ctx: click.Context) -> Any:
         ctx.color = _colour()
-        with _ending(ctx), interrupts_kept(), ends_heard():
+        with _ending(ctx), memory_guard(), interrupts_kept(), ends_heard():
             return super().invoke(ctx)
 
 

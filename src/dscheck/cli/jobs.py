@@ -17,7 +17,7 @@ from dscheck.checker.cluster import Cluster
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.importing import modules_beside
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.limits import default_memory, default_workers
+from dscheck.checker.resources import default_memory, default_workers
 
 _TETHERED: Final = """
 import os, threading

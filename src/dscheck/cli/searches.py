@@ -17,7 +17,7 @@ from dscheck.checker.cluster import connected
 from dscheck.checker.files import whole
 from dscheck.checker.line import Line
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.limits import default_workers
+from dscheck.checker.resources import default_workers
 from dscheck.checker.stored import RESULT, SWEEP
 from dscheck.checker.verdict import Verdict
 from dscheck.checker.version import version

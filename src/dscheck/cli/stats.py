@@ -9,6 +9,7 @@ import click
 
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand
+from dscheck.cli.memory import default_memory_limit
 from dscheck.cli.outputs import JSON, Output, Outputs
 from dscheck.cli.reading import read_history, reading_options
 from dscheck.histories.statistics.measuring import measure
@@ -32,6 +33,7 @@ def stats(source: tuple[Path, ...], **options: Any) -> None:
     SOURCE is a history in a file, in several files or in a folder.
     """
     wanted = _outputs.take(options, inputs=source)
-    measured = measure(read_history(source, **options))
+    with default_memory_limit():
+        measured = measure(read_history(source, **options))
     show(lines(measured), err=_outputs.fill_stdout(wanted))
     _outputs.write(measured, wanted)

@@ -22,6 +22,7 @@ from dscheck.checker.consistency.verify import verify as judge
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.interrupts import Limit, LimitReached, limited
 from dscheck.checker.line import Line
+from dscheck.checker.resources import default_memory_to_check
 from dscheck.checker.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 from dscheck.checker.verdict import Verdict
 from dscheck.cli.console import show
@@ -33,6 +34,7 @@ from dscheck.cli.reading import read_history, reading_options, show_warnings, sp
 
 _check: Final = partial(option, "What is checked")
 _limit: Final = partial(option, "Limits")
+_MEMORY_HELP: Final = "Stop, undecided, before 500M, 2G.  [default: 80 % of what is available]"
 _outputs: Final = Outputs(
     Output("html", "Write a page with pictures.", HTML),
     Output("json", "Write the whole result.", JSON),
@@ -79,7 +81,7 @@ def _levels_begun(_: click.Context, __: click.Parameter, typed: str) -> list[Com
 )
 @reading_options
 @_limit("--time", type=seconds, metavar="T", help="Stop, undecided, after 90, 90s, 5m, 2h.")
-@_limit("--memory", type=size, metavar="B", help="Stop, undecided, before 500M, 2G.")
+@_limit("--memory", type=size, metavar="B", help=_MEMORY_HELP)
 @_limit(
     "--disk",
     type=click.Path(file_okay=False, path_type=Path),
@@ -112,7 +114,7 @@ def verify(
         _known(name)
     if model is not None:
         _check_model(model)
-    left = Limit(time, memory)
+    left = Limit(time, memory or default_memory_to_check())
     asked = {"model": model, "consistency": consistency, "memory": memory}
     if is_whole := disk is None and cluster is None:
         result = _whole(paths, left, asked, options)

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::time::{Duration, Instant};
 
 use super::steps::{Entry, Steps};
-use crate::watch::resident_bytes;
+use crate::memory::has_room;
 
 /// Why a search ended before it had an answer.
 pub enum Stop {
@@ -92,10 +92,8 @@ impl<'a> Guide<'a> {
             return Ok(());
         }
         self.last_pulse = now;
-        if let (Some(limit), Some(bytes)) = (self.budget.memory, resident_bytes()) {
-            if bytes > limit {
-                return Err(Stop::Memory);
-            }
+        if !has_room(self.budget.memory, 0) {
+            return Err(Stop::Memory);
         }
         self.host.pulse()
     }

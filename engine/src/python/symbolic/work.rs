@@ -10,11 +10,13 @@ use pyo3::prelude::*;
 
 use super::held::StateSet;
 use super::{Diagrams, name_of_halt};
+use crate::memory::{has_room, room_for_stacks};
 use crate::symbolic::{Halt, Id, Space};
-use crate::watch::resident_bytes;
 
 /// Diagrams are as deep as there are slots, and the work on them as deep as they are.
 const STACK_BYTES: usize = 1 << 28;
+/// The smallest stack, where `ulimit` leaves no room for the usual one.
+const LEAST_STACK_BYTES: usize = 1 << 24;
 /// How often limits, signals and progress are heard.
 const PULSE: Duration = Duration::from_millis(20);
 /// Nodes not in use are dropped when all take more bytes, or a quarter of their room, and there are so many, or
@@ -96,11 +98,13 @@ impl Diagrams {
             let (done, wait) = channel();
             let space = &mut *space;
             std::thread::scope(|scope| {
-                let builder = std::thread::Builder::new().stack_size(STACK_BYTES);
-                let worker = builder.spawn_scoped(scope, move || {
+                let stack = room_for_stacks().clamp(LEAST_STACK_BYTES, STACK_BYTES);
+                let builder = std::thread::Builder::new().stack_size(1 << stack.ilog2()); // few sizes: reused
+                let started = builder.spawn_scoped(scope, move || {
                     work(space);
                     let _ = done.send(()); // the other side may have gone, which is as good
-                })?;
+                });
+                let worker = started.map_err(|_| Halted::new_err(name_of_halt(Halt::Memory)))?;
                 let mut failure = Ok(());
                 while let Err(RecvTimeoutError::Timeout) = wait.recv_timeout(PULSE) {
                     if failure.is_ok() {
@@ -127,10 +131,8 @@ impl Diagrams {
         if limits.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
             self.watch.halt(Halt::Time);
         }
-        if let (Some(limit), Some(used)) = (limits.memory, resident_bytes()) {
-            if used > limit {
-                self.watch.halt(Halt::Memory);
-            }
+        if !has_room(limits.memory, 0) {
+            self.watch.halt(Halt::Memory);
         }
         let is_due = limits.last.is_none_or(|last| last.elapsed() >= limits.pause);
         Python::attach(|py| {

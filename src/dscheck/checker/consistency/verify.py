@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from pathlib import Path
 from time import perf_counter
 from typing import Any, Final
 
@@ -40,15 +41,17 @@ from dscheck.checker.consistency.sessions import check as sessions
 from dscheck.checker.consistency.sessions.sets import check as sets
 from dscheck.checker.consistency.sessions.units import doubted
 from dscheck.checker.consistency.terminal import MEASURES
-from dscheck.checker.consistency.verification import Verification, undecided
+from dscheck.checker.consistency.verification import Verification, undecided, unread
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.interrupts import Limit, LimitReached, interruptible, limited
+from dscheck.checker.resources import default_memory_to_check
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS
 from dscheck.checker.specifications.specification import Specification
 from dscheck.checker.verdict import Verdict
 from dscheck.histories.history import History
 from dscheck.histories.plain import history_from
-from dscheck.histories.reading import Source
+from dscheck.histories.reading import Source, read
+from dscheck.histories.size_limits import size_limits
 
 _REGISTERS: Final = ("register", "cas-register", "kv")
 """Data types of which session guarantees and staleness are known."""
@@ -64,6 +67,8 @@ def verify(
     memory: int | None = None,
     disk: Source | None = None,
     cluster: str | Cluster | None = None,
+    max_line: int | None = None,
+    max_size: int | None = None,
 ) -> Verification:
     """What a history proves about the levels that a system should keep.
 
@@ -75,21 +80,43 @@ def verify(
             history can decide, strict serializability where it knows real time.  Whatever else turns out to
             be broken is broken.
         time: seconds for everything together; what is not decided by then is undecided.
-        memory: bytes that the process may have.
+        memory: bytes that the process may have; by default what it has and 80 % of what is available.
         disk: a folder for the pieces of a file that does not fit in memory; only linearizability is judged.
         cluster: have such pieces judged on a Ray cluster, as for `explore`.
+        max_line: the limit on a line of a file, in bytes, as for `read`.
+        max_size: the limit on the decompressed size of a file, as for `read`.
 
     Raises:
         DscheckError: the data type is not recognised, a level is not known or not about such operations, or
             the history is at fault.
     """
-    if disk is not None or cluster is not None:
-        file = _file(history)
-        return verify_in_pieces(
-            file, disk, model=model, consistency=consistency, time=time, memory=memory, cluster=cluster
-        )
     began = perf_counter()
-    history = history_from(history)
+    with size_limits(max_line, max_size):
+        if disk is not None or cluster is not None:
+            file = _file(history)
+            return verify_in_pieces(
+                file, disk, model=model, consistency=consistency, time=time, memory=memory, cluster=cluster
+            )
+        memory = default_memory_to_check() if memory is None else memory
+        if isinstance(path := history, str | os.PathLike):
+            try:
+                with limited(None, memory):
+                    history = read(path)
+            except LimitReached as reached:
+                return unread([Path(path)], str(reached), consistency)
+        history = history_from(history)
+    return _verify_whole(history, model, consistency, time, memory, began)
+
+
+def _verify_whole(
+    history: History,
+    model: str | Specification | None,
+    consistency: Sequence[str],
+    time: float | None,
+    memory: int | None,
+    began: float,
+) -> Verification:
+    """Check a history that is in memory; `began` is the `perf_counter` from which the duration counts."""
     if not isinstance(model, Specification):
         history = with_our_names(history, model)
     asked = list(dict.fromkeys(resolve(name) for name in consistency))

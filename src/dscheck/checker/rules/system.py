@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from dscheck._engine import Contradiction, Rules
 from dscheck.checker.errors import ModelError, theirs
+from dscheck.checker.interrupts import raise_if_out_of_memory
 from dscheck.checker.notation.properties import AIDS, COUNTED, ENDINGS, PROPERTIES, WATCHED
 from dscheck.checker.notation.run import Disabled, Place, Run, running
 from dscheck.checker.notation.values import key, order
@@ -229,6 +230,7 @@ class System:
         except (ModelError, KeyboardInterrupt):
             raise
         except BaseException as raised:  # SystemExit, too: it would end dscheck, as if the model held
+            raise_if_out_of_memory(raised)
             error, leaf = raised, self._fault(raised)
         else:
             effects = run.effects()
@@ -352,6 +354,7 @@ class System:
         except (ModelError, KeyboardInterrupt):
             raise
         except BaseException as raised:
+            raise_if_out_of_memory(raised)
             return False, raised
 
     def abstract(self, state: State) -> list[int]:

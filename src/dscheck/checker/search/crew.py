@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Worker, WorkerLost
-from dscheck.checker.search.limits import default_memory, default_workers
+from dscheck.checker.resources import default_memory, default_workers
 
 if TYPE_CHECKING:
     from dscheck.checker.cluster.cluster import Actor, Cluster, Future

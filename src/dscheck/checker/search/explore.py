@@ -17,6 +17,7 @@ from dscheck.checker.cluster import Cluster, connected
 from dscheck.checker.interrupts import LimitReached, interruptible, limited
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import COUNTED
+from dscheck.checker.resources import default_memory, default_workers
 from dscheck.checker.rules.system import System
 from dscheck.checker.search import ending
 from dscheck.checker.search.checkpoint import EVERY, Checkpoint, checkpoint_of, storage
@@ -25,7 +26,6 @@ from dscheck.checker.search.coverage import count_actions, reached_goals, survey
 from dscheck.checker.search.crew import Crew
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.growth import growing
-from dscheck.checker.search.limits import default_memory, default_workers
 from dscheck.checker.search.outcome import Origin
 from dscheck.checker.search.properties import judged_properties, vacuous
 from dscheck.checker.search.race import race

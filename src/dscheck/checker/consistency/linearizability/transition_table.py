@@ -15,6 +15,7 @@ from dscheck._engine import Steps
 from dscheck.checker import aliases
 from dscheck.checker.amounts import shortened
 from dscheck.checker.errors import DscheckError
+from dscheck.checker.interrupts import raise_if_out_of_memory
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS
 from dscheck.checker.specifications.equality import by_type
 from dscheck.checker.specifications.register import CasRegister, Register
@@ -221,6 +222,7 @@ class TransitionTable:
         except (DscheckError, KeyboardInterrupt):
             raise
         except BaseException as error:
+            raise_if_out_of_memory(error)
             what = "".join(f" for {as_call(call)}" for call in args if isinstance(call, Call))
             where = f" in the state {args[0]!r}" if method == "step" else ""
             last = traceback.extract_tb(error.__traceback__)[-1]

@@ -28,6 +28,7 @@ from dscheck.checker.consistency.pieces.judging import Finding, Task, judge_piec
 from dscheck.checker.consistency.pieces.plan import AS_A_WHOLE, LEVEL, Plan
 from dscheck.checker.consistency.verification import Verification, unread
 from dscheck.checker.interrupts import Limit, interruptible, limited
+from dscheck.checker.resources import default_memory_to_check
 from dscheck.checker.specifications.specification import Specification
 from dscheck.checker.verdict import Verdict
 from dscheck.histories.dealing import DealtHistory
@@ -58,15 +59,17 @@ def verify_in_pieces(
         fix = f"ask for {LEVEL}, which holds if it does for each key, or {AS_A_WHOLE}"
         raise WrongOption(f"{others[0]} is not judged in pieces", fix=fix)
     tally = None
+    most = default_memory_to_check() if memory is None else memory
+    piece_memory = memory or min(most or _MEMORY, _MEMORY)
     try:
         with (
             connected(cluster) as machines,
             _folder_in(Path(disk or gettempdir())) as folder,
-            limited(time, memory) as limit,
+            limited(time, most) as limit,
         ):
             dealt = DealtHistory(source, folder, **options)
             tally = _Tally(dealt, Plan.of(dealt, model))
-            tally.judge(machines or Cluster(1), limit)
+            tally.judge(machines or Cluster(1), limit, piece_memory, memory if machines else most)
     except CUT_SHORT as stopped:
         if tally is None:
             paths = [source] if isinstance(source, str | os.PathLike) else source
@@ -104,14 +107,15 @@ class _Tally:
     stopped: str = "not all pieces came back"
     """Why not all were judged; empty if they were."""
 
-    def judge(self, cluster: Cluster, limit: Limit) -> None:
+    def judge(self, cluster: Cluster, limit: Limit, piece_memory: int, task_memory: int | None) -> None:
+        """Check all pieces, which are sized for `piece_memory`, in processes of at most `task_memory`."""
         given = 0
 
         def tasks() -> Iterator[Task]:
             nonlocal given
-            for piece in self.dealt.pieces(*weights(limit.memory), *self.plan.cutting()):
+            for piece in self.dealt.pieces(*weights(piece_memory), *self.plan.cutting()):
                 given += 1
-                yield Task(self.plan, piece, Limits(seconds=limit.seconds, memory=limit.memory))
+                yield Task(self.plan, piece, Limits(seconds=limit.seconds, memory=task_memory))
 
         cluster.send_along(type(self.plan.specification))
         for found in cluster.map(judge_piece, left := tasks()):

@@ -11,10 +11,10 @@ from dscheck.checker.errors import ModelError
 from dscheck.checker.interrupts import LimitReached, interruptible, limited
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import AIDS, ENDINGS, WATCHED
+from dscheck.checker.resources import default_memory
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import show
 from dscheck.checker.search.explore import origin_of
-from dscheck.checker.search.limits import default_memory
 from dscheck.checker.search.proof.bounded_search import BoundedSearch, Reach
 from dscheck.checker.search.proof.domains import Domains
 from dscheck.checker.search.proof.induction import Escape, Induction, Tally

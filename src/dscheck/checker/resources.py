@@ -1,13 +1,16 @@
-"""How much of this machine a search may use, when nobody says.
+"""Default limits on memory and threads for a search or a check.
 
-A container's limits count, not the machine's: who takes more memory than the control group allows is killed.
+A container's limits count, not the machine's: a process that exceeds its control group's memory is killed.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
+
+from dscheck._engine import address_space_left, resident_bytes
 
 SHARE_OF_MEMORY = 0.8
 """Of what is available; the rest is for Python, the rules, and whatever else runs here."""
@@ -23,6 +26,12 @@ def default_memory() -> int | None:
     return int(min(known) * SHARE_OF_MEMORY) if known else None
 
 
+def default_memory_to_check() -> int | None:
+    """Bytes that the process may have while it checks a history, which may already be in memory."""
+    more = default_memory()
+    return None if more is None else more + (resident_bytes() or 0)
+
+
 def default_workers() -> int:
     """Threads that can really run at once: the cores this process may use, or its group's quota of them."""
     return max(1, min([_usable_cores(), *_quotas()]))
@@ -36,19 +45,16 @@ def _free_in_system() -> int | None:
     for line in _read(Path("/proc/meminfo")).splitlines():
         if line.startswith("MemAvailable:"):
             return int(line.split()[1]) * 1024
-    try:
-        return os.sysconf("SC_AVPHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    except (ValueError, OSError, AttributeError):
-        return None
+    for name in ("SC_AVPHYS_PAGES", "SC_PHYS_PAGES"):  # macOS has only the second, all physical memory
+        with suppress(ValueError, OSError, AttributeError):
+            return os.sysconf(name) * os.sysconf("SC_PAGE_SIZE")
+    return None
 
 
 def _free_in_address_space() -> int | None:
-    try:
-        import resource
-    except ImportError:  # not a Unix
-        return None
-    limit, _ = resource.getrlimit(resource.RLIMIT_AS)
-    return None if limit == resource.RLIM_INFINITY else limit
+    """The most that can be resident under `ulimit -v` and `ulimit -d`: not all that is mapped is resident."""
+    left = address_space_left()
+    return None if left is None else left + (resident_bytes() or 0)
 
 
 def _free_in_groups() -> Iterator[int | None]:

@@ -1,0 +1,55 @@
+"""A command that runs out of memory ends undecided, with the reason and the remedy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Final
+
+import click
+
+from dscheck._engine import address_space_left, address_space_ran_out, set_last_resort
+from dscheck.checker.interrupts import LimitReached, exceeds_ulimit, limited
+from dscheck.checker.resources import default_memory_to_check
+from dscheck.checker.verdict import Verdict
+
+_UNDECIDED: Final = Verdict.UNDECIDED.exit_code
+_SMALLER: Final = "use a smaller model or history, or --disk DIR with explore and verify"
+_ULIMIT: Final = f"ulimit -v or ulimit -d limits this process: raise that limit, or {_SMALLER}"
+
+
+@contextmanager
+def memory_guard() -> Iterator[None]:
+    """Handle the failed allocations that no search or check has turned into a result."""
+    is_limited = address_space_left() is not None
+    message = f"undecided: the memory was used up; {_ULIMIT if is_limited else _SMALLER}"
+    set_last_resort((f"{message}\n", _UNDECIDED))
+    try:
+        yield
+    except click.exceptions.Exit as end:
+        if address_space_ran_out() and end.exit_code == _UNDECIDED:
+            click.echo(_ULIMIT, err=True)
+        raise
+    except BaseException as error:
+        if not _is_out_of_memory(error):
+            raise
+        error.__traceback__ = error.__context__ = error.__cause__ = None  # frees what their frames hold
+        click.echo(message, err=True)
+        raise click.exceptions.Exit(_UNDECIDED) from None
+    finally:
+        set_last_resort(None)
+
+
+@contextmanager
+def default_memory_limit() -> Iterator[None]:
+    """The default limit, for a command without `--memory`; `memory_guard` reports it."""
+    with limited(None, default_memory_to_check()):
+        yield
+
+
+def _is_out_of_memory(error: BaseException) -> bool:
+    if isinstance(error, LimitReached):
+        return error.limit == "memory"
+    if isinstance(error, KeyboardInterrupt | click.Abort | click.ClickException):
+        return False
+    return isinstance(error, MemoryError) or exceeds_ulimit(error)

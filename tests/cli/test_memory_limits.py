@@ -1,0 +1,121 @@
+"""Commands that run out of memory end undecided, also under `ulimit -v` and `ulimit -d`."""
+
+import subprocess
+import sys
+
+import pytest
+
+from command import dscheck
+from dscheck import Verdict, verify
+from dscheck.checker import resources
+
+WIDE = '''
+from dscheck import Model, Node, action, always_eventually, param, var
+
+class Counter(Node):
+    x: int = var(0)
+
+class Wide(Model):
+    """Many states, cheap steps, and a liveness property."""
+    n: int = param(9)
+    def setup(self):
+        self.make(Counter, self.n, "c")
+    @action
+    def tick(self, c: Counter) -> None:
+        c.x = (c.x + 1) % 10
+    @always_eventually
+    def home(self, c: Counter) -> bool:
+        return c.x == 0
+'''
+LINE = '{"process": 0, "type": "invoke", "f": "write", "value": 1}\n'
+LINE += LINE.replace("invoke", "ok")
+on_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces these limits")
+
+
+def under_ulimit(flag, mebibytes, *args, cwd):
+    script = f'ulimit {flag} {mebibytes << 10}; exec "$@"'
+    command = ["sh", "-c", script, "sh", sys.executable, *args]
+    return subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
+
+
+@on_linux
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flag", "mebibytes", "options"), [("-v", 65, "--workers 8"), ("-d", 45, "--workers 1")]
+)
+def test_explore_ends_with_a_result(tmp_path, flag, mebibytes, options):
+    (tmp_path / "wide.py").write_text(WIDE)
+    args = f"-m dscheck explore wide.py --symmetry off {options}".split()
+    done = under_ulimit(flag, mebibytes, *args, cwd=tmp_path)
+    assert done.returncode == 3, done.stderr
+    assert "then the memory limit" in " ".join(done.stdout.split())
+    assert "raise that limit" in done.stderr
+
+
+@on_linux
+@pytest.mark.slow
+def test_symbolic_search_fits_where_its_usual_stack_does_not(tmp_path):
+    done = under_ulimit(
+        "-v", 200, *["-m", "dscheck", "explore", "peterson", "--engine", "symbolic"], cwd=tmp_path
+    )
+    assert done.returncode == 0, done.stderr
+
+
+@on_linux
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "mebibytes"), [("verify", 60), ("verify", 95), ("verify", 150), ("stats", 150)]
+)
+def test_reading_and_loading_libraries_end_undecided(tmp_path, command, mebibytes):
+    (tmp_path / "run.jsonl").write_text(LINE * 500_000)
+    done = under_ulimit("-v", mebibytes, "-m", "dscheck", command, "run.jsonl", cwd=tmp_path)
+    assert done.returncode == 3, done.stderr
+    assert "the memory was used up" in " ".join((done.stdout + done.stderr).split())
+    assert "Traceback" not in done.stderr
+
+
+@on_linux
+@pytest.mark.slow
+def test_a_failed_allocation_in_the_engine_exits_undecided(tmp_path):
+    script = f"""
+from dscheck._engine import Reader
+from dscheck.cli.memory import memory_guard
+reader = Reader("json-lines")
+with memory_guard():
+    while True:
+        reader.feed({LINE.encode()!r} * 1000)
+"""
+    done = under_ulimit("-v", 80, "-c", script, cwd=tmp_path)
+    assert done.returncode == 3
+    assert done.stderr.startswith("undecided: the memory was used up; ulimit")
+    assert done.stderr.count("\n") == 1
+
+
+@on_linux
+@pytest.mark.slow
+def test_memory_error_in_a_model_under_ulimit_is_not_its_fault(tmp_path):
+    (tmp_path / "wide.py").write_text(WIDE.replace("(c.x + 1) % 10", "len(bytes(1 << 30))"))
+    done = under_ulimit("-v", 200, "-m", "dscheck", "explore", "wide.py", cwd=tmp_path)
+    assert done.returncode == 3, done.stdout
+
+
+@pytest.fixture
+def history(tmp_path, monkeypatch):
+    """A file, on a machine without any free memory."""
+    monkeypatch.setattr(resources, "default_memory", lambda: 1)
+    monkeypatch.setattr(resources, "resident_bytes", lambda: 0)
+    (tmp_path / "run.jsonl").write_text(LINE)
+    return tmp_path / "run.jsonl"
+
+
+@pytest.mark.parametrize("command", ["verify", "verify --disk pieces", "stats", "convert"])
+def test_commands_have_a_default_memory_limit(history, monkeypatch, command):
+    monkeypatch.chdir(history.parent)
+    result = dscheck(*command.split(), history, *["out.edn"] * (command == "convert"))
+    assert result.exit_code == 3
+    assert "the memory was used up" in " ".join(result.output.split())
+
+
+def test_verify_has_a_default_memory_limit(history):
+    assert verify(history).verdict is Verdict.UNDECIDED
+    assert verify(history, memory=1 << 50).verdict is Verdict.HOLDS
