@@ -131,6 +131,7 @@ nav:
           - reference/formats.md
           - reference/statistics.md
           - reference/verification-json.md
+          - reference/account-json.md
       - reference/compatibility.md
   - Explanation:
       - Models:

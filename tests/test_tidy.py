@@ -43,7 +43,7 @@ LAYERS = [
         *("dscheck.checker.line", "dscheck.checker.amounts", "dscheck.checker.pictures"),
         *("dscheck.checker.files", "dscheck.checker.importing", "dscheck.checker.outcome"),
         *("dscheck.checker.spelling", "dscheck.checker.stored", "dscheck.checker.aliases"),
-        "dscheck.checker.redaction",
+        *("dscheck.checker.redaction", "dscheck.checker.account"),
     ],
     ["dscheck.checker.specifications"],
     ["dscheck.checker.notation"],

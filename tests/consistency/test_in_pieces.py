@@ -195,7 +195,7 @@ WRITES = [("write", "x", value, None) for value in range(20)]
 def test_a_write_that_never_returned_forbids_all_cuts(tmp_path: Path) -> None:
     for f, verdict in (("read", Verdict.HOLDS), ("write", Verdict.UNDECIDED)):
         path = file_of(tmp_path, [{"process": 1, "f": f, "key": "x"} | during(3, None), *in_turn(*WRITES)])
-        assert (result := in_pieces(path, most=2000)).verdict is verdict
+        assert (result := in_pieces(path, most=2000, allow_vacuous=True)).verdict is verdict
     assert "1 key too large for a piece" in result.judgements[0].covered
 
 

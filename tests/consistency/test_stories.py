@@ -45,7 +45,7 @@ def test_the_story_comes_first_and_then_the_table() -> None:
         "  line 4       bob          read gave 1",
         "  a session went back in time: breaks causal-consistency, monotonic-reads and 4 stronger levels",
     ]
-    assert told[11].split()[:2] == ["linearizable", "violated"]
+    assert told[12].split()[:2] == ["linearizable", "violated"]
 
 
 def test_the_page_has_the_same_order() -> None:
@@ -110,7 +110,7 @@ def test_two_faults_that_break_different_levels_are_told_both() -> None:
 
 
 def test_what_holds_is_told_in_few_lines() -> None:
-    assert len(str(verify(one_by_one(*BACK_IN_TIME[:3]))).split("\n")) == 4
+    assert len(str(verify(one_by_one(*BACK_IN_TIME[:3]))).split("\n")) == 5
 
 
 @pytest.mark.parametrize(

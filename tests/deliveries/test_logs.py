@@ -44,7 +44,7 @@ def test_nothing_that_is_told_has_an_order() -> None:
     random, found = Random(1), {True: 0, False: 0}
     for _ in range(share(1500)):
         history = drawn(with_info(MENU), random.randint(2, 6), random)
-        is_fine = verify(history).verdict is Verdict.HOLDS
+        is_fine = verify(history, allow_vacuous=True).verdict is Verdict.HOLDS
         assert is_fine or not is_linearizable(history, by_name("log")), history
         found[is_fine] += 1
     assert min(found.values()) > share(200)

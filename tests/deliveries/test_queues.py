@@ -32,7 +32,7 @@ def test_a_queue_that_was_emptied_against_counting() -> None:
     for _ in range(share(2000)):
         history = drawn(with_info(MENUS["total-queue"]), random.randint(2, 7), random)
         expected = kept(history)
-        told = verify(history, model="total-queue")
+        told = verify(history, model="total-queue", allow_vacuous=True)
         verdicts = {one.level: one.verdict is Verdict.HOLDS for one in told.judgements}
         assert verdicts == {"exactly-once": all(expected.values()), **expected}
         found.add(tuple(expected.values()))
@@ -46,7 +46,7 @@ def test_what_is_linearizable_loses_and_doubles_nothing(name: str) -> None:
     random, broken = Random(2), 0
     for _ in range(share(2000)):
         history = drawn(with_info(MENUS[name]), random.randint(2, 6), random)
-        if not verify(history, model=name, consistency=["exactly-once"]):
+        if not verify(history, model=name, consistency=["exactly-once"], allow_vacuous=True):
             told = verify(history, model=name, consistency=[*levels_of(name)])
             if told.verdict is Verdict.VIOLATED:
                 broken += 1

@@ -83,7 +83,7 @@ def test_what_brokers_with_transactions_do_is_no_fault() -> None:
     random = Random(1)
     for _ in range(share(1000)):
         history = Broker(random, is_dirty=False).history(random.randint(10, 80))
-        told = verify(history)
+        told = verify(history, allow_vacuous=True)
         assert told.datatype == "log"
         assert told.verdict is Verdict.HOLDS, (told, [history.operation(row) for row in range(len(history))])
 

@@ -87,6 +87,12 @@ def _type(param: Param) -> dict[str, Any]:
     return {"type": str, "metavar": "TEXT"}
 
 
+def allow_vacuous(section: str) -> Callable[[Any], Any]:
+    """A decorator: the option that accepts a run despite the doubts in its account."""
+    text = "Report holds even if nothing could have failed, or omitted input may hide a violation."
+    return option(section, "--allow-vacuous", is_flag=True, help=text)
+
+
 def on_cluster(section: str) -> Callable[[Any], Any]:
     """A decorator: the option that shares work among machines."""
     told = "Work on a Ray cluster: auto, local, or HOST:PORT."

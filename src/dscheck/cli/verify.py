@@ -28,7 +28,7 @@ from dscheck.checker.verdict import Verdict
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options import on_cluster, seconds, size
+from dscheck.cli.options import allow_vacuous, on_cluster, seconds, size
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.cli.reading import read_history, reading_options, show_warnings, spelled
 
@@ -79,6 +79,7 @@ def _levels_begun(_: click.Context, __: click.Parameter, typed: str) -> list[Com
     callback=_list_levels,
     help="List the levels, and what databases call them.",
 )
+@allow_vacuous("What is checked")
 @reading_options
 @_limit("--time", type=seconds, metavar="T", help="Stop, undecided, after 90, 90s, 5m, 2h.")
 @_limit("--memory", type=size, metavar="B", help=_MEMORY_HELP)
@@ -110,12 +111,10 @@ def verify(
     """
     code = [Path(f"{model.partition('.py')[0]}.py")] if model and ".py" in model else []
     wanted = _outputs.take(options, inputs=[*paths, *code])
-    for name in consistency:
-        _known(name)
-    if model is not None:
-        _check_model(model)
+    _check_names(model, consistency)
     left = Limit(time, memory or default_memory_to_check())
     asked = {"model": model, "consistency": consistency, "memory": memory}
+    asked["allow_vacuous"] = options.pop("allow_vacuous")
     if is_whole := disk is None and cluster is None:
         result = _whole(paths, left, asked, options)
     else:
@@ -158,6 +157,13 @@ def _lacked_memory(result: Verification) -> bool:
     reasons = [result.cut, *(judged.covered for judged in result.of(Verdict.UNDECIDED))]
     is_local = set(result.asked) <= {LEVEL} and result.history.micro is None
     return is_local and result.verdict is Verdict.UNDECIDED and any("memory was" in why for why in reasons)
+
+
+def _check_names(model: str | None, levels: Sequence[str]) -> None:
+    for name in levels:
+        _known(name)
+    if model is not None:
+        _check_model(model)
 
 
 def _known(name: str) -> None:

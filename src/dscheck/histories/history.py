@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.account import Account
 from dscheck.histories.values import NIL, Codes, Values
 
 OK: Final = 0
@@ -136,6 +137,8 @@ class History:
     hints: dict[str, Any] = field(default_factory=dict)
     """What the format knows beyond operations: `datatype` ("queue", "cas-register", "list-append", ...),
     `initial` (value of every key before the first write), ...; `warnings`: what its user should be told."""
+    account: Account = field(default_factory=Account)
+    """What the reader guessed and left out, and what the recorder could not test; `verify` adds its part."""
 
     def __len__(self) -> int:
         return len(self.process)

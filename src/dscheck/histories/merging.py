@@ -9,6 +9,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.account import Account
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
@@ -39,7 +40,9 @@ def merged(histories: Sequence[History], *, one_clock: bool) -> History:
     if warnings := [*warnings, *([] if one_clock else [_OWN_CLOCKS])]:
         hints["warnings"] = list(dict.fromkeys(warnings))
     events = (moved for history in histories for moved in _events(history, times)) if one_clock else ()
-    return replace(whole, events=tuple(sorted(events, key=lambda event: event.begin)), hints=hints)
+    account = sum((history.account for history in histories), Account())
+    ordered = tuple(sorted(events, key=lambda event: event.begin))
+    return replace(whole, events=ordered, hints=hints, account=account)
 
 
 def _check(histories: Sequence[History]) -> None:

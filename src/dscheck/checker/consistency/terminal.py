@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from dscheck.checker.amounts import duration, listed, plural
+from dscheck.checker.amounts import listed, plural
 from dscheck.checker.consistency import databases
 from dscheck.checker.consistency.evidence import Evidence
 from dscheck.checker.consistency.faults import Fault, faults_of
 from dscheck.checker.consistency.isolation.levels import BASES, LEVELS, VARIANTS, level_name
 from dscheck.checker.consistency.judgement import Judgement
-from dscheck.checker.consistency.operation_texts import location, size_text, value_text
+from dscheck.checker.consistency.operation_texts import location, value_text
 from dscheck.checker.consistency.sessions import staleness
 from dscheck.checker.line import Line
 from dscheck.checker.verdict import Verdict
@@ -48,6 +48,8 @@ def sentence(result: Verification) -> str:
             broken = [j.level for j in result.of(Verdict.VIOLATED) if j.level in result.asked]
             how = "is not" if result.asked[0] in broken else "breaks"  # the strongest of them it may well be
             return f"{name} {how} {listed(broken)}"
+        case _ if result.account.obstacle:
+            return f"{name} is undecided: {result.account.obstacle}"
         case _:
             return f"{name} is undecided: whether it is {asked} was not found out"
 
@@ -63,9 +65,14 @@ def lines(result: Verification) -> Iterator[Line]:
     yield from _stories(history, faults)
     if faults:
         yield Line("plain", "")
-    about = f"{size_text(history, result.left_out)}, {result.datatype}, read as {history.format}"
-    yield Line("note", f"  {about}; judged in {duration(result.seconds)}")
-    yield Line("plain", "")
+    yield from result.account.lines()
+    if faults or not result.account.obstacle:  # otherwise every level is undecided for that reason
+        yield Line("plain", "")
+        yield from _levels(result)
+    yield from (Line("warning", f"  warning: {text}") for text in result.warnings)
+
+
+def _levels(result: Verification) -> Iterator[Line]:
     yield from _table(result)
     if len(result.judgements) > 1:
         alone = ", each by itself" if len(result.strongest_kept) > 1 else ""
@@ -75,7 +82,6 @@ def lines(result: Verification) -> Iterator[Line]:
     if not result.remarks and _is_snapshot(result):
         name = "postgres:repeatable-read"
         yield Line("plain", f"  {databases.remark(name)}; ask for it with --consistency {name}")
-    yield from (Line("warning", f"  warning: {text}") for text in result.warnings)
 
 
 def _stories(history: History, faults: Sequence[Fault]) -> Iterator[Line]:

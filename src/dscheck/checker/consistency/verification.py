@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from dscheck.checker import aliases
+from dscheck.checker.account import Account
 from dscheck.checker.consistency import terminal
-from dscheck.checker.consistency.judgement import Judgement, not_judged
+from dscheck.checker.consistency.exercise import account_of
+from dscheck.checker.consistency.judgement import Judgement, not_judged, undecided_if_holds
 from dscheck.checker.consistency.levels import implied, resolve
 from dscheck.checker.line import Line
 from dscheck.checker.outcome import Outcome
@@ -47,15 +49,27 @@ class Verification(Outcome):
     """What people do not expect of the names by which they asked."""
     cut: str = ""
     """Why nothing was judged, not even what the history is about; empty if anything was."""
+    account: Account = field(default_factory=Account)
+    """What was read, left out and exercised; by default it is derived from the history."""
+
+    def __post_init__(self) -> None:
+        """Let the account decide each level at which the checkers found no violation."""
+        if not self.account.exercised and not self.cut:
+            derived = account_of(self.history, self.datatype) + self.account
+            object.__setattr__(self, "account", derived)
+        if self.account.verdict(complete=True) is not Verdict.HOLDS:
+            doubted = tuple(undecided_if_holds(one, self.account.obstacle) for one in self.judgements)
+            object.__setattr__(self, "judgements", doubted)
+            object.__setattr__(self, "strongest_kept", ())
 
     @property
     def verdict(self) -> Verdict:
         """Violated if a level that was asked for is broken; holds only if all of them are kept."""
         found = {judgement.verdict for judgement in self.judgements if judgement.level in self.asked}
-        for worst in (Verdict.AT_FAULT, Verdict.VIOLATED, Verdict.UNDECIDED):
+        for worst in (Verdict.AT_FAULT, Verdict.VIOLATED):
             if worst in found:
                 return worst
-        return Verdict.HOLDS if found else Verdict.UNDECIDED
+        return self.account.verdict(complete=found == {Verdict.HOLDS})
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -117,6 +131,7 @@ class Verification(Outcome):
             "exit_code": self.exit_code,
             "sentence": self.sentence(),
             "warnings": list(self.warnings),
+            "account": self.account.to_json(),
             "strongest_kept": list(self.strongest_kept),
             "weakest_broken": list(self.weakest_broken),
             "open_kept": list(self.open_kept),

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from time import perf_counter
 from typing import Any, Final
 
+from dscheck.checker.account import Account
 from dscheck.checker.cluster import Cluster
 from dscheck.checker.consistency import databases, datatypes
 from dscheck.checker.consistency.deliveries import check as deliveries
+from dscheck.checker.consistency.exercise import account_of
 from dscheck.checker.consistency.function_names import with_our_names
 from dscheck.checker.consistency.implications import Implications, with_implied_verdicts
 from dscheck.checker.consistency.isolation import bank, timestamps
@@ -69,6 +72,7 @@ def verify(
     cluster: str | Cluster | None = None,
     max_line: int | None = None,
     max_size: int | None = None,
+    allow_vacuous: bool = False,
 ) -> Verification:
     """What a history proves about the levels that a system should keep.
 
@@ -85,6 +89,8 @@ def verify(
         cluster: have such pieces judged on a Ray cluster, as for `explore`.
         max_line: the limit on a line of a file, in bytes, as for `read`.
         max_size: the limit on the decompressed size of a file, as for `read`.
+        allow_vacuous: let a history hold although failed or omitted operations left nothing to check, or may
+            hide a violation; otherwise it is undecided.
 
     Raises:
         DscheckError: the data type is not recognised, a level is not known or not about such operations, or
@@ -93,10 +99,9 @@ def verify(
     began = perf_counter()
     with size_limits(max_line, max_size):
         if disk is not None or cluster is not None:
-            file = _file(history)
-            return verify_in_pieces(
-                file, disk, model=model, consistency=consistency, time=time, memory=memory, cluster=cluster
-            )
+            options: dict[str, Any] = {"model": model, "consistency": consistency, "time": time}
+            options |= {"memory": memory, "cluster": cluster, "allow_vacuous": allow_vacuous}
+            return verify_in_pieces(_file(history), disk, **options)
         memory = default_memory_to_check() if memory is None else memory
         if isinstance(path := history, str | os.PathLike):
             try:
@@ -105,7 +110,7 @@ def verify(
             except LimitReached as reached:
                 return unread([Path(path)], str(reached), consistency)
         history = history_from(history)
-    return _verify_whole(history, model, consistency, time, memory, began)
+    return _verify_whole(history, model, consistency, time, memory, began, allow_vacuous)
 
 
 def _verify_whole(
@@ -115,6 +120,7 @@ def _verify_whole(
     time: float | None,
     memory: int | None,
     began: float,
+    allow_vacuous: bool,
 ) -> Verification:
     """Check a history that is in memory; `began` is the `perf_counter` from which the duration counts."""
     if not isinstance(model, Specification):
@@ -131,6 +137,7 @@ def _verify_whole(
             judgements = checks.by_family(asked) if asked else checks.everything()
     except LimitReached as reached:
         return undecided(history, f"{reached} before anything was judged", consistency)
+    account = account_of(history, datatype, model, checks.strongest_of)
     known = checks.implications
     judgements = with_implied_verdicts(judgements, known)
     about = tuple(name for name, _ in asked) or _default_levels(checks.default()[0], judgements)
@@ -144,6 +151,7 @@ def _verify_whole(
         weakest_broken=weakest((j.level for j in judgements if j.verdict is Verdict.VIOLATED), known),
         seconds=perf_counter() - began,
         remarks=tuple(filter(None, map(databases.remark, consistency))),
+        account=account + Account(allow_vacuous=allow_vacuous),
     )
 
 
@@ -227,6 +235,14 @@ class HistoryChecks:
             return found + self._judgements(Family.SESSIONS, sessions.UNBOUNDED)
         except DscheckError as error:  # about other values, such as texts that are appended to
             return found + [not_judged(name, f"not applicable: {error}") for name in sessions.UNBOUNDED]
+
+    def strongest_of(self, other: History) -> list[Judgement]:
+        """Check another history of the same data type at the default level."""
+        if not self._stopped:
+            with suppress(LimitReached), limited(self._limit.seconds, self._limit.memory) as limit:
+                checks = HistoryChecks(other, self.specification, self.datatype, limit)
+                return checks.by_family([self.default()])
+        return []
 
     def _levels(self) -> list[str]:
         """The levels that the history can decide, and what goes with them."""

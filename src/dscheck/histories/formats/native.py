@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,7 +22,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import marked_faults
 from dscheck.histories.formats.encoding import from_json, json_text
 from dscheck.histories.formats.json_names import OURS, names
-from dscheck.histories.formats.native_header import header, header_warnings
+from dscheck.histories.formats.native_header import header, header_warnings, stored_account
 from dscheck.histories.formats.native_writing import HINTS, write
 from dscheck.histories.history import NEVER, History
 from dscheck.histories.lazy_values import BOOL, BYTES
@@ -76,6 +77,7 @@ def read(
     values = values_of(columns)
     hints: dict[str, Any] = {name: from_json(fields[name]) for name in HINTS if name in fields}
     hints |= from_json(fields.get("hints", {}))
+    hints.pop("account", None)
     if columns["is_set"]:
         hints.setdefault("datatype", "set")
     found = header_warnings(fields)
@@ -92,6 +94,7 @@ def read(
         values=values,
         ordered_in_time=fields.get("ordered_in_time", True),
     )
+    history = replace(history, account=stored_account(fields, path))
     _check_processes(history, columns)
     if "clock" not in fields and (unit := _other_unit(history)):
         history.hints["looks_like"] = unit

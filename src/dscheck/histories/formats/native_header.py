@@ -8,6 +8,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck.checker.account import Account
 from dscheck.checker.stored import HISTORY
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.files import pieces
@@ -38,7 +39,7 @@ _FIELDS: Final[dict[str, type]] = {
 }
 _HINTS: Final = (
     *("datatype", "initial", "order", "capacity", "rate"),
-    *("total", "negative_balances", "partial", "notes"),
+    *("total", "negative_balances", "partial", "notes", "account"),
 )
 """What is known under `hints`; order is that of a priority queue, capacity and rate of a rate limiter."""
 _LONGEST: Final = 1 << 24
@@ -61,6 +62,14 @@ def header(path: Path) -> dict[str, Any]:
         if not isinstance(value, _FIELDS.get(name, object)):
             raise HistoryError(f"{name} cannot be {json.dumps(value):.40}", file=path, line=1)
     return fields
+
+
+def stored_account(fields: dict[str, Any], path: Path) -> Account:
+    """Return the account among the hints of a header.  Raises HistoryError for a malformed one."""
+    try:
+        return Account.from_json(fields.get("hints", {}).get("account", {}))
+    except ValueError as error:
+        raise HistoryError(str(error), file=path, line=1, fix="remove it from the hints") from error
 
 
 def header_warnings(fields: dict[str, Any]) -> list[str]:

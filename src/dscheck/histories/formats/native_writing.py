@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from typing import IO, Any, Final
 
 import numpy as np
@@ -35,7 +36,10 @@ def _header(history: History) -> dict[str, Any]:
     if not history.ordered_in_time:
         header["ordered_in_time"] = False
     header |= {name: history.hints[name] for name in HINTS if name in history.hints}
-    if others := {name: value for name, value in history.hints.items() if name not in (*HINTS, _PASSING)}:
+    others = {name: value for name, value in history.hints.items() if name not in (*HINTS, _PASSING)}
+    if history.account.doubts or history.account.allow_vacuous:  # a conversion must not change the verdict
+        others["account"] = replace(history.account, guesses=()).to_json()
+    if others:
         header["hints"] = others
     return header
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from typing import Final, cast
 
 from hypothesis import note
 from hypothesis import strategies as st
 
+from dscheck.checker.account import Account
 from dscheck.checker.consistency.datatypes import TRANSACTIONS
 from dscheck.checker.consistency.levels import implied, resolve
 from dscheck.checker.consistency.operation_texts import call_text
@@ -106,7 +108,7 @@ def _written_down(draw: st.DrawFn, executions: st.SearchStrategy[Execution], dat
     execution = draw(executions)
     history = (execution.drained() if datatype == "total-queue" else execution).history(datatype)
     note("\n".join(_lines(history)))
-    return history
+    return replace(history, account=Account(allow_vacuous=True))  # valid even if every operation failed
 
 
 def _lines(history: History) -> Iterator[str]:

@@ -12,7 +12,6 @@ from dscheck.checker.consistency.evidence import Evidence
 from dscheck.checker.consistency.faults import Fault, faults_of
 from dscheck.checker.consistency.judgement import Anomaly, Judgement
 from dscheck.checker.consistency.levels import IMPLICATIONS
-from dscheck.checker.consistency.operation_texts import size_text
 from dscheck.checker.consistency.pictures import cycle, lanes, lattice
 from dscheck.checker.consistency.pictures.surroundings import rows_to_show
 from dscheck.checker.consistency.sessions.picture import draw
@@ -45,11 +44,8 @@ def page(result: Verification) -> str:
 
 
 def _head(result: Verification) -> Iterator[str]:
-    history = result.history
     kind = _CLASSES.get(result.verdict, "broken")
-    yield f'<header class="{kind}"><h1>{escape(result.sentence())}</h1>'
-    size = size_text(history, result.left_out)
-    yield (f"<p>{size} · {escape(result.datatype)} · read as {escape(history.format)}</p></header>")
+    yield f'<header class="{kind}"><h1>{escape(result.sentence())}</h1>{result.account.to_html()}</header>'
     yield from (f"<p>{escape(text)}</p>" for text in result.remarks)
 
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.account import Account
 from dscheck.checker.consistency.clock import Clock
+from dscheck.checker.consistency.exercise import account_of
 from dscheck.checker.consistency.function_names import renamed
 from dscheck.checker.consistency.judgement import Anomaly, Judgement, Limits, undecided_if_holds
 from dscheck.checker.consistency.linearizability.check import check, forget
@@ -17,7 +20,7 @@ from dscheck.checker.consistency.linearizability.positions import in_order_of
 from dscheck.checker.consistency.pieces.plan import Plan
 from dscheck.checker.verdict import Verdict
 from dscheck.histories.dealing import Piece
-from dscheck.histories.history import FAIL, History
+from dscheck.histories.history import History
 
 _TIES: Final = (
     "processes went on to other keys at the instant at which they were told, and no piece knows who was first"
@@ -36,8 +39,9 @@ class Finding(NamedTuple):
     """What came of it."""
 
     judgement: Judgement
-    operations: int
-    """Those that did not fail."""
+    account: Account
+    is_tested: bool
+    """Whether an operation succeeded whose result could have been wrong."""
     continues: bool
     evidence: bytes
     """The records whose rows the anomalies name; none without anomalies."""
@@ -52,11 +56,13 @@ def judge_piece(task: Task) -> Finding:
     if judged.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
         [strictly] = check(_without_ties(history, back_to_back), plan.specification, limits=clock.left())
         judged = undecided_if_holds(judged, _TIES) if strictly.verdict is Verdict.VIOLATED else strictly
+    again = partial(check, specification=plan.specification, limits=clock.left())
+    account = account_of(history, plan.specification.name, plan.specification, again)
     forget(plan.specification)
     if piece.continues:
         judged = replace(judged, anomalies=tuple(_since_the_cut(history, one) for one in judged.anomalies))
-    operations = int((history.outcome != FAIL).sum())
-    return Finding(judged, operations, piece.continues, piece.records if judged.anomalies else b"")
+    is_tested = not account.untested and not judged.vacuous
+    return Finding(judged, account, is_tested, piece.continues, piece.records if judged.anomalies else b"")
 
 
 def _without_ties(history: History, back_to_back: npt.NDArray[np.bool_]) -> History:

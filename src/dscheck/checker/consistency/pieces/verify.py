@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -11,8 +12,10 @@ from tempfile import TemporaryDirectory, gettempdir
 from time import perf_counter
 from typing import Any, Final
 
+from dscheck.checker.account import Account, Exercise
 from dscheck.checker.amounts import plural
 from dscheck.checker.cluster import Cluster, connected
+from dscheck.checker.consistency.exercise import account_of
 from dscheck.checker.consistency.function_names import renamed
 from dscheck.checker.consistency.judgement import (
     CUT_SHORT,
@@ -51,6 +54,7 @@ def verify_in_pieces(
     time: float | None = None,
     memory: int | None = None,
     cluster: str | Cluster | None = None,
+    allow_vacuous: bool = False,
     **options: Any,
 ) -> Verification:
     """As `verify`, with the pieces in `disk` or a temporary folder; `options` are those of `read`."""
@@ -75,7 +79,7 @@ def verify_in_pieces(
             paths = [source] if isinstance(source, str | os.PathLike) else source
             return unread(map(Path, paths), stop_reason(stopped), [LEVEL])
         tally.stopped = stop_reason(stopped)
-    return tally.verification(perf_counter() - began)
+    return tally.verification(perf_counter() - began, allow_vacuous=allow_vacuous)
 
 
 def weights(memory: int | None) -> tuple[int, int]:
@@ -127,7 +131,7 @@ class _Tally:
         if next(left, None) is None and given == len(self.findings):
             self.stopped = ""
 
-    def verification(self, seconds: float) -> Verification:
+    def verification(self, seconds: float, *, allow_vacuous: bool) -> Verification:
         judged = replace(self._judgement(), seconds=seconds)
         history = self.plan.legend.restore(self.shown.evidence)[0] if self.shown else self.dealt.sample
         return Verification(
@@ -139,11 +143,31 @@ class _Tally:
             strongest_kept=(LEVEL,) * (judged.verdict is Verdict.HOLDS and not judged.vacuous),
             weakest_broken=(LEVEL,) * (judged.verdict is Verdict.VIOLATED),
             seconds=seconds,
+            account=self._account() + Account(allow_vacuous=allow_vacuous),
         )
+
+    def _account(self) -> Account:
+        """The sum over the pieces; the history is untested only if no piece was tested."""
+        whole = account_of(self.dealt.sample, self.plan.specification.name, self.plan.specification)
+        is_tested = any(found.is_tested for found in self.findings)
+        untested = [doubt for found in self.findings for doubt in found.account.untested if not is_tested]
+        outcomes = self._outcomes()
+        return replace(
+            whole,
+            exercised=(Exercise("operation", outcomes.total(), dict(outcomes)),),
+            untested=(*self.dealt.sample.account.untested, *untested[:1]),
+        )
+
+    def _outcomes(self) -> Counter[str]:
+        outcomes = Counter[str]()
+        for found in self.findings:
+            outcomes.update(found.account.exercised[-1].parts)
+        return outcomes
 
     def _judgement(self) -> Judgement:
         each, doubts = [found.judgement for found in self.findings], self._doubts()
-        (keys, broken), operations = self._keys(), sum(found.operations for found in self.findings)
+        (keys, broken), outcomes = self._keys(), self._outcomes()
+        operations = outcomes.total() - outcomes["failed"]
         covered = f"{plural(keys, 'key')}, {plural(operations, 'operation')} in {plural(len(each), 'piece')}"
         warnings = dict.fromkeys(text for one in each for text in one.warnings if text != SILENT)
         vacuous = not doubts and all(one.vacuous for one in each)

@@ -1,0 +1,140 @@
+"""A history in which failures and timeouts left nothing to check is undecided."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from command import dscheck
+from dscheck import Builder, Specification, Verdict, read, verify
+from dscheck.checker.account import Account, Doubt
+from dscheck.checker.specifications.specification import REFUSED
+from dscheck.histories.writing import write
+
+
+def op(function, argument=None, result=None, outcome="ok"):
+    if isinstance(function, list):
+        return {"txn": function, "type": outcome}
+    return {"f": function, "argument": argument, "result": result, "type": outcome}
+
+
+def saved(folder, operations, **header):
+    """A file in which the operations follow each other, each in a process of its own."""
+    lines = [{"dscheck": 1, **header}]
+    for at, one in enumerate(operations):
+        times = {"call": 2 * at} if one["type"] == "info" else {"call": 2 * at, "return": 2 * at + 1}
+        lines.append({"process": at, **one, **times})
+    (folder / "run.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    return folder / "run.jsonl"
+
+
+PAIRS = {
+    "register": (op("write", 1), op("read", None, 1), op("read")),
+    "kv": (op("put", "a"), op("get", None, "a"), op("get")),
+    "counter": (op("add", 2), op("read", None, 2), op("read", None, 0)),
+    "set": (op("add", 1), op("read", None, [1]), op("read", None, [])),
+    "queue": (op("enqueue", 1), op("dequeue", None, 1), op("dequeue")),
+    "stack": (op("push", 1), op("pop", None, 1), op("pop")),
+    "log": (op("send", "a", 0), op("poll", None, [[0, "a"]]), op("poll", None, [])),
+    "list-append": (op([["append", "x", 1]]), op([["r", "x", [1]]]), op([["r", "x", []]])),
+    "rw-register": (op([["w", "x", 1]]), op([["r", "x", 1]]), op([["r", "x", None]])),
+}
+"""By data type: a write, a read that sees it, and a read of the initial state."""
+
+
+def ended(operation, outcome):
+    return {**operation, "type": outcome, **({"result": None} if "f" in operation else {})}
+
+
+@pytest.mark.parametrize("outcome", ["fail", "info"])
+@pytest.mark.parametrize("datatype", PAIRS)
+def test_failures_that_leave_nothing_to_check(datatype, outcome, tmp_path):
+    write, seen, initial = PAIRS[datatype]
+    cases = {
+        "no operation succeeded": [ended(write, outcome), ended(initial, outcome)],
+        "no read succeeded": [write, ended(initial, outcome)],
+        "no write succeeded": [ended(write, outcome), initial],
+        "no read succeeded after the first write": [initial, write, ended(initial, outcome)],
+    }
+    for reason, operations in cases.items():
+        result = verify(saved(tmp_path, operations), model=datatype)
+        assert result.sentence() == f"run.jsonl is undecided: nothing was tested: {reason}"
+        assert not list(result.of(Verdict.HOLDS))
+        assert result.strongest_kept == ()
+    assert verify(saved(tmp_path, cases["no write succeeded"]), model=datatype, allow_vacuous=True)
+    assert verify(saved(tmp_path, [write, ended(initial, outcome), seen]), model=datatype)
+
+
+@pytest.mark.parametrize("datatype", PAIRS)
+def test_a_write_that_timed_out_counts_once_it_was_seen(datatype, tmp_path):
+    write, seen, _ = PAIRS[datatype]
+    assert verify(saved(tmp_path, [ended(write, "info"), seen]), model=datatype)
+
+
+def test_a_violation_needs_no_successful_write(tmp_path):
+    result = verify(saved(tmp_path, [op("write", 1, outcome="fail"), op("read", None, 1)]))
+    assert result.verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize("operations", [[], [op("write", 1), op("write", 2)]], ids=["empty", "write-only"])
+def test_a_history_without_failures_holds_with_a_warning(operations, tmp_path):
+    result = verify(saved(tmp_path, operations) if operations else Builder().build(), model="register")
+    assert result.verdict is Verdict.HOLDS
+    assert "says little" in result.warnings[0]
+
+
+class Seat(Specification):
+    name, functions, pure = "seat", ("book", "look"), ("look",)
+
+    def initial(self):
+        return "free"
+
+    def step(self, state, call):
+        if call.function == "book":
+            return call.argument
+        return state if call.returned(state) else REFUSED
+
+
+@pytest.mark.parametrize("pure", [(), ("look",)])
+@pytest.mark.parametrize("outcome", ["fail", "info"])
+def test_a_specification_of_the_user(pure, outcome, tmp_path, monkeypatch):
+    monkeypatch.setattr(Seat, "pure", pure)
+    book, free, taken = op("book", "ann"), op("look", None, "free"), op("look", None, "ann")
+    assert verify(saved(tmp_path, [ended(book, outcome), free]), model=Seat()).verdict is Verdict.UNDECIDED
+    assert verify(saved(tmp_path, [book, ended(free, outcome)]), model=Seat()).verdict is Verdict.UNDECIDED
+    assert verify(saved(tmp_path, [ended(book, outcome), book, taken]), model=Seat())
+    assert verify(saved(tmp_path, [ended(book, "info"), taken]), model=Seat())
+
+
+@pytest.mark.parametrize("options", [[], ["--disk", "partitions"]], ids=["in memory", "on disk"])
+def test_the_command(options, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    file = saved(tmp_path, [op("write", 1), op("read", outcome="info"), op("read", outcome="fail")])
+    refused = dscheck("verify", file, *options, "--json", "out.json", "--html", "out.html")
+    assert refused.exit_code == 3
+    assert "3 operations: 1 ok, 1 failed, 1 unknown" in refused.output
+    assert "--allow-vacuous" in refused.output
+    assert "no read succeeded" in (tmp_path / "out.html").read_text()
+    account = json.loads((tmp_path / "out.json").read_text())["account"]
+    assert account["exercised"][0]["parts"] == {"ok": 1, "failed": 1, "unknown": 1}
+    accepted = dscheck("verify", file, *options, "--allow-vacuous")
+    assert accepted.exit_code == 0
+    assert "accepted  nothing was tested" in accepted.output
+
+
+def test_doubts_survive_saving_and_merging(tmp_path):
+    history = read(saved(tmp_path, PAIRS["register"][:2]))
+    write(
+        replace(history, account=Account(untested=(Doubt("the fault never struck"),))), tmp_path / "a.jsonl"
+    )
+    for source in (tmp_path / "a.jsonl", [tmp_path / "run.jsonl", tmp_path / "a.jsonl"]):
+        assert verify(read(source)).sentence().endswith("is undecided: the fault never struck")
+    assert not verify(tmp_path / "a.jsonl", disk=tmp_path / "partitions")
+
+
+def test_a_malformed_account_is_refused(tmp_path):
+    refused = dscheck("verify", saved(tmp_path, PAIRS["register"][:2], hints={"account": {"untested": 1}}))
+    assert refused.exit_code == 4
+    assert "the account is malformed" in refused.output

@@ -1,0 +1,63 @@
+"""The account: the one function that makes "holds", and the forms in which it is shown and stored."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from dscheck import Verdict
+from dscheck.checker.account import Account, Doubt, Exercise, Guess, Omission
+
+CHECKED = Account(exercised=(Exercise("operation", 3, {"ok": 2, "failed": 1}),))
+HARMLESS = Account(left_out=(Omission("column node", 1, "not used"),))
+HIDING = Account(left_out=(Omission("2 rows", 2, "no key", "add one", may_hide_violation=True),))
+UNTESTED = Account(untested=(Doubt("no read succeeded", "record again"),))
+ACCEPTED = Account(allow_vacuous=True)
+
+
+@pytest.mark.parametrize(
+    ("account", "holds"),
+    [
+        (CHECKED, True),
+        (CHECKED + HARMLESS, True),
+        (CHECKED + HIDING, False),
+        (CHECKED + UNTESTED, False),
+        (CHECKED + HIDING + UNTESTED + ACCEPTED, True),
+        (Account(), False),
+        (ACCEPTED, False),
+    ],
+)
+def test_verdict(account, holds):
+    assert account.verdict(complete=True) is (Verdict.HOLDS if holds else Verdict.UNDECIDED)
+    assert account.verdict(complete=False) is Verdict.UNDECIDED
+
+
+def test_lines():
+    guesses = (Guess("format", "csv", "--format"), *(Guess(*pair, "--columns") for pair in ("ab", "cd")))
+    account = Account(guesses=guesses, assumptions=("no crashes",)) + CHECKED + HIDING
+    assert [line.text for line in account.lines()] == [
+        "  read as   csv (--format); a=b, c=d (--columns)",
+        "  left out  2 rows (no key)",
+        "  checked   3 operations: 2 ok, 1 failed",
+        "  assumed   no crashes",
+        "  doubt     a violation may be hidden in 2 rows (no key); add one",
+        "            --allow-vacuous (in Python allow_vacuous=True) accepts such a run",
+    ]
+
+
+def test_text_from_the_input_stays_text():
+    account = Account(guesses=(Guess("key", "<script>\x1b[2J"),))
+    assert "&lt;script&gt;\\x1b" in account.to_html()
+    assert all(line.text.isprintable() for line in account.lines())
+
+
+def test_json_round_trip():
+    account = Account(guesses=(Guess("a", "b"),), assumptions=("x",)) + CHECKED + HIDING + UNTESTED + ACCEPTED
+    assert Account.from_json(json.loads(json.dumps(account.to_json()))) == account
+
+
+@pytest.mark.parametrize("data", [[], {"untested": 3}, {"untested": [{"why": 1}]}, {"assumptions": [1]}])
+def test_malformed_json_is_refused(data):
+    with pytest.raises(ValueError, match="the account is malformed"):
+        Account.from_json(data)
