@@ -62,6 +62,9 @@ class Names:
             piece = piece.removeprefix(b"\xef\xbb\xbf").lstrip()
             self._begun = bool(piece)
         at, self._escaped = self._escaped, 0
+        if self._name is not None and b'"' not in piece and b"\\" not in piece:  # far faster than a pattern
+            self._keep(piece[at:])
+            return
         while found := _OUTSIDE.search(piece, at) if self._name is None else _INSIDE.match(piece, at):
             at = found.end()
             if self._name is None:
