@@ -143,3 +143,9 @@ def test_recognition_stops_after_the_first_operation(tmp_path, monkeypatch):
     monkeypatch.setattr(Names, "feed", lambda self, piece: fed.append(piece) or feed(self, piece))
     assert len(list(names(stored(tmp_path, b'{"a": 1}' + b"x" * (1 << 22))))) == 1
     assert sum(map(len, fed)) < 1 << 21
+
+
+def test_a_time_of_a_million_digits_is_refused(tmp_path):
+    table = b"process,function,start,end\n0,read,1," + b"1" * 1_000_001 + b"\n"
+    with pytest.raises(HistoryError, match="too large"):
+        read(stored(tmp_path, table))

@@ -229,7 +229,9 @@ def moment(cell: Any, unit: str | None) -> int | Decimal | None:
         return _since_1970(cell)
     if isinstance(cell, bool) or not isinstance(cell, int | float | Decimal) or cell != cell:
         raise ValueError(f"{str(cell)[:40]!r} is no time")
-    exact = Decimal(repr(cell) if isinstance(cell, float) else cell) * UNITS[unit or "ns"]
+    exact = Decimal(repr(cell) if isinstance(cell, float) else cell)
+    if -_MOST < exact < _MOST:  # a million digits would overflow
+        exact *= UNITS[unit or "ns"]
     if not -_MOST < exact < _MOST:
         raise ValueError(f"the time {str(cell)[:40]} is too large")
     if exact % 1 and len(exact.normalize().as_tuple().digits) > _DIGITS_OF_A_FLOAT:
