@@ -102,8 +102,7 @@ def test_memory_error_in_a_model_under_ulimit_is_not_its_fault(tmp_path):
 @pytest.fixture
 def history(tmp_path, monkeypatch):
     """A file, on a machine without any free memory."""
-    monkeypatch.setattr(resources, "default_memory", lambda: 1)
-    monkeypatch.setattr(resources, "resident_bytes", lambda: 0)
+    monkeypatch.setattr(resources, "_memory_to_check", lambda _: 1)
     (tmp_path / "run.jsonl").write_text(LINE)
     return tmp_path / "run.jsonl"
 

@@ -6,8 +6,10 @@ A container's limits count, not the machine's: a process that exceeds its contro
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 
 from dscheck._engine import address_space_left, resident_bytes
@@ -28,6 +30,12 @@ def default_memory() -> int | None:
 
 def default_memory_to_check() -> int | None:
     """Bytes that the process may have while it checks a history, which may already be in memory."""
+    return _memory_to_check(int(time.monotonic()))
+
+
+@lru_cache(maxsize=1)
+def _memory_to_check(_second: int) -> int | None:
+    """Measured once a second, since that takes as long as checking a small history."""
     more = default_memory()
     return None if more is None else more + (resident_bytes() or 0)
 
