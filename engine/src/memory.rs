@@ -78,6 +78,22 @@ pub fn page_bytes() -> usize {
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as usize }
 }
 
+/// Like `Vec::reserve`, but under `ulimit` it adds a sixteenth, which `can_map` keeps free, instead of doubling.
+#[inline]
+pub fn reserve<T>(items: &mut Vec<T>, more: usize) {
+    #[cold]
+    fn grow<T>(items: &mut Vec<T>, more: usize) {
+        if size_of_val(&items[..]) >= 1 << 20 && address_space_left().is_some() {
+            items.reserve_exact(more.max(items.len() / 16));
+        } else {
+            items.reserve(more);
+        }
+    }
+    if items.capacity() - items.len() < more {
+        grow(items, more);
+    }
+}
+
 /// Bytes that new thread stacks may take together: an eighth of the address space that is left.
 pub fn room_for_stacks() -> usize {
     address_space_left().map_or(usize::MAX, |left| (left / 8) as usize)

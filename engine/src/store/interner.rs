@@ -1,6 +1,7 @@
 //! A table that numbers its keys in the order of their arrival.
 
 use super::close_up;
+use crate::memory::reserve;
 use crate::records::Record;
 
 /// What can be numbered: small, and hashed by us, since adversaries do not choose states.
@@ -162,6 +163,7 @@ impl<K: Key> Interner<K> {
                     at = self.free_entry(hash);
                 }
                 let number = self.keys.len() as u32;
+                reserve(&mut self.keys, 1);
                 self.keys.push(key);
                 self.index[at] = self.tag(hash) | (number + 1);
                 (number, true)
@@ -197,6 +199,7 @@ impl<K: Key> Interner<K> {
     /// Adds keys that are new and different from each other.
     pub fn append(&mut self, keys: &[K]) {
         let first = self.keys.len();
+        reserve(&mut self.keys, keys.len());
         self.keys.extend_from_slice(keys);
         let entries = self.entries_for(self.keys.len());
         if entries > self.index.len() { self.rebuild(entries) } else { self.enter(first) }
