@@ -53,7 +53,10 @@ def test_nothing_found_is_no_result_and_undecided_is_a_warning() -> None:
 def outcomes_of(model: Model, **request: Any) -> dict[str, str]:
     """What became of each test: passed, failure, error or skipped."""
     suite = ElementTree.fromstring(junit(explore(model, **request)).partition("\n")[2])
-    outcomes = {test.get("name", ""): next((part.tag for part in test), "passed") for test in suite}
+    outcomes = {
+        test.get("name", ""): next((part.tag for part in test if part.tag != "system-out"), "passed")
+        for test in suite
+    }
     assert suite.get("tests") == str(len(outcomes))
     for kind, name in (("failure", "failures"), ("error", "errors"), ("skipped", "skipped")):
         assert suite.get(name) == str(list(outcomes.values()).count(kind))

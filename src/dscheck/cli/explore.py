@@ -26,7 +26,7 @@ from dscheck.cli.model_commands import (
     set_up,
 )
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options import number
+from dscheck.cli.options import allow_vacuous, number
 from dscheck.cli.outputs import DIAGRAMS, JSON, Output, Outputs
 from dscheck.cli.progress import progress_line
 
@@ -56,6 +56,7 @@ _outputs = Outputs(
     show_default=True,
     help="Repeat runs of the model to find hidden state.",
 )
+@allow_vacuous("What is checked")
 @_check("--coverage", is_flag=True, help="Say which actions were possible and taken, and all values.")
 @_engine(
     "--engine",

@@ -33,7 +33,9 @@ def var(initial: T) -> T:
 
 def durable(initial: T) -> T:
     """A state variable of a node that survives a crash, as if on disk."""
-    return cast(T, _declare(initial, durable=True))
+    variable = _declare(initial, durable=True)
+    variable.is_declared_durable = True
+    return cast(T, variable)
 
 
 def volatile(initial: T) -> T:
@@ -67,6 +69,9 @@ def _declare_entries(entries: dict[Any, Variable]) -> Variable:
 
 class Variable:
     """A declared variable that holds one value; those that look like a container are subclasses."""
+
+    is_declared_durable = False
+    """Whether it was declared with `durable`, not `var`: the model is meant to have crashes."""
 
     def __init__(self, initial: Any, durable: bool) -> None:
         values.freeze_check(initial, "initial value of a variable")

@@ -81,13 +81,13 @@ def fixed_steps(model: Model) -> Iterator[Instance]:
         for args in model.instances_of(declared):
             act = partial(_act, model=model, declared=declared, args=args)
             yield Instance(
-                "action", declared.name, args, declared.function, act, fairness=_fairness(declared)
+                "action", declared.name, args, declared.function, act, fairness=declared_fairness(declared)
             )
     for declared in model.declared("receive"):
         for node in layout.nodes if declared.takes_several else ():
             if isinstance(node, declared.options["nodes"]):
                 several = partial(_receive_several, model=model, declared=declared, node=node)
-                fairness = _fairness(declared)
+                fairness = declared_fairness(declared)
                 yield Instance(
                     "receive", declared.name, (node,), declared.function, several, fairness=fairness
                 )
@@ -105,7 +105,7 @@ def deliveries(model: Model, delivery: Delivery) -> Iterator[Instance]:
     """The steps that begin with something in the network."""
     layout, handler, told = model.layout, delivery.handler, delivery.told
     receive = partial(_receive, model=model, delivery=delivery)
-    args, fairness = (delivery.dst, told), _fairness(handler)
+    args, fairness = (delivery.dst, told), declared_fairness(handler)
     if not handler.takes_several:
         yield Instance("receive", handler.name, args, handler.function, receive, delivery, fairness)
     if faults.can_happen(layout, "lose"):
@@ -116,7 +116,7 @@ def deliveries(model: Model, delivery: Delivery) -> Iterator[Instance]:
         yield Instance("fault", "duplicate", (told,), handler.function, duplicate, delivery)
 
 
-def _fairness(declared: Declared) -> int:
+def declared_fairness(declared: Declared) -> int:
     """What `fair=...` says; without a word, what stays possible happens."""
     return {False: NEVER_HAS_TO, "strong": STRONG}.get(declared.options.get("fair", True), WEAK)
 

@@ -20,6 +20,7 @@ from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.resources import default_memory, default_workers
 from dscheck.checker.rules.system import System
 from dscheck.checker.search import ending
+from dscheck.checker.search.accounting import account_of, untested_durable
 from dscheck.checker.search.checkpoint import EVERY, Checkpoint, checkpoint_of, storage
 from dscheck.checker.search.counterexample import show
 from dscheck.checker.search.coverage import count_actions, reached_goals, survey
@@ -75,6 +76,7 @@ def explore(
     every: float = EVERY,
     disk: str | PathLike[str] | None = None,
     cluster: str | Cluster | None = None,
+    allow_vacuous: bool = False,
     progress: Progress | None = None,
     **params: Any,
 ) -> Result:
@@ -86,13 +88,11 @@ def explore(
         states: stop, undecided, after so many distinct states.
         time: stop, undecided, after so many seconds, audit included.
         memory: stop, undecided, before the process takes more bytes; default: 80 % of what is available.
-        workers: threads, or on a cluster processes; default: one for each usable core.  Counts, verdict and
-            trace do not depend on it.
+        workers: threads, or processes on a cluster; default: one per core.  Results do not depend on it.
         walks: instead of visiting every state, take so many random walks.
         length: steps of a random walk.
         seed: of random walks, and of the audit's sample.
-        audit: how many of the remembered runs of the model to repeat: one that does something else then
-            depends on more than its variables, and that is an error.
+        audit: how many recorded runs of the model's methods to repeat, to detect hidden state.
         deadlock: whether a state in which nothing can happen is a violation, unless @ends allows it;
             default: only in a model that has @ends, or that is a mutant with breaks="deadlock".
         properties: check only these of the model's properties.
@@ -109,6 +109,7 @@ def explore(
         disk: a folder for states that do not fit into the memory allowed; nothing stays there.
         cluster: share the work among the machines of a Ray cluster: "auto" for the one that this machine
             belongs to, the "host:port" of its head, or "local" for a new one.  `memory` is per process.
+        allow_vacuous: report "holds" even if a @bound kept a property from being tested.
         progress: called from time to time with what has been covered so far.
         params: the parameters of a model that is given by its name or class.
     """
@@ -363,8 +364,8 @@ class _Exploration:
         unjudged = () if ended is None else ended.left
         if self._reduction.classes:  # there are numbers for the states that were visited only
             goals, graph = tuple(replace(goal, state=None) for goal in goals), None
-        return Result(
-            verdict=_verdict(finding, stop, unjudged, report.states),
+        result = Result(
+            verdict=Verdict.UNDECIDED,
             origin=origin_of(type(system.model)),
             params=system.model.params,
             request=request,
@@ -401,6 +402,7 @@ class _Exploration:
             cluster=self._crew.shared if self._crew else None,
             graph=graph,
         )
+        return _with_verdict(system, result)
 
     def _growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         if self._search is None or self._request.walks is not None or not isinstance(report, Report):
@@ -427,12 +429,14 @@ def _counts(system: System, report: Report | SymbolicReport) -> dict[str, int | 
     return dict(zip(system.counted, known, strict=False))
 
 
-def _verdict(finding: Finding | None, stop: str, unjudged: Collection[str], states: int) -> Verdict:
-    """Never HOLDS after a search that was cut short, nor where a property was not judged, or no state."""
-    if finding is not None:
-        return Verdict.AT_FAULT if finding.kind == "fault" else Verdict.VIOLATED
-    is_whole = stop in ("exhausted", "depth") and states > 0 and not unjudged
-    return Verdict.HOLDS if is_whole else Verdict.UNDECIDED
+def _with_verdict(system: System, result: Result) -> Result:
+    """Add the account, and the verdict that follows from it or from the finding."""
+    account = account_of(system, result)
+    if result.finding is not None:
+        verdict = Verdict.AT_FAULT if result.finding.kind == "fault" else Verdict.VIOLATED
+    else:
+        verdict = account.verdict(complete=result.is_finished and not result.unjudged)
+    return replace(result, verdict=verdict, account=account, untested_durable=untested_durable(system.model))
 
 
 def origin_of(model: type[Model]) -> Origin:

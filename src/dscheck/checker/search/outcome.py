@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.account import Account
 from dscheck.checker.line import Line, visible
 from dscheck.checker.outcome import Outcome
 from dscheck.checker.traces.terminal import finding_lines, trace_lines
@@ -52,6 +53,13 @@ class ModelOutcome(Outcome):
     audited: int
     """How many of these runs were repeated to see that they do the same again."""
     seconds: float
+    account: Account = field(default_factory=Account)
+    """What was covered, left out and assumed."""
+
+    def __post_init__(self) -> None:
+        """Let the account decide: without its support, "holds" becomes "undecided"."""
+        if self.verdict is Verdict.HOLDS:
+            object.__setattr__(self, "verdict", self.account.verdict(complete=True))
 
     @property
     def model(self) -> str:
@@ -72,11 +80,16 @@ class ModelOutcome(Outcome):
     def numbers(self) -> Iterator[tuple[str, str]]:
         """What the verdict rests on, and what it cost: a word, and what there is to say."""
 
+    def account_rows(self) -> Iterator[tuple[str, str]]:
+        """Yield the rows of the account that `numbers` lacks.  A counterexample needs none."""
+        if self.finding is None:
+            yield from (row for row in self.account.rows() if row[0] != "checked")
+
     def facts(self) -> Iterator[str]:
         """For whom the verdict is, and what it rests on, a line each."""
         if self.params:
             yield self._parameters()
-        yield from (f"{title} {text}" for title, text in self.numbers())
+        yield from (f"{title} {text}" for title, text in (*self.numbers(), *self.account_rows()))
 
     def lines(self) -> Iterator[Line]:
         yield Line("good" if self.verdict is Verdict.HOLDS else "bad", self.sentence())
@@ -84,6 +97,8 @@ class ModelOutcome(Outcome):
             yield Line("note", f"  {self._parameters()}")
         yield Line("plain", "")
         yield from (Line("plain", f"  {title:<9} {text}") for title, text in self.numbers())
+        yield from (Line("note", f"  {title:<9} {text}") for title, text in self.account_rows())
+        yield from (Line("warning", f"  {title:<9} {text}") for title, text in self.account.doubt_rows())
         yield from (Line("warning", f"  {'warning':<9} {text}") for text in self.warnings)
         yield from self._evidence()
 
@@ -116,6 +131,7 @@ class ModelOutcome(Outcome):
             "exit_code": self.exit_code,
             "sentence": self.sentence(),
             "warnings": list(self.warnings),
+            "account": self.account.to_json(),
             "stop": self.stop,
         }
 

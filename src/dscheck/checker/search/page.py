@@ -16,12 +16,13 @@ _KINDS: Final = {Verdict.HOLDS: "kept", Verdict.UNDECIDED: "unknown"}
 def html(outcome: ModelOutcome) -> str:
     """The page, ready to be written to a file; it fetches nothing."""
     finding, trace = outcome.shown
+    doubts = (f"{title}: {text}" if title else text for title, text in outcome.account.doubt_rows())
     return page.page(
         page.Story(
             title=outcome.sentence(),
             kind=_KINDS.get(outcome.verdict, "broken"),
             facts=tuple(outcome.facts()),
-            warnings=outcome.warnings,
+            warnings=(*doubts, *outcome.warnings),
             finding=finding,
             trace=trace,
         )

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 EMPTY_RANGE: Final = "its parameters range over nothing"
+NO_OPERATION: Final = "no operation was recorded"
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +63,7 @@ def _why_vacuous(system: System, judged: JudgedProperty) -> str:
         return EMPTY_RANGE
     if judged.kind in WATCHED:
         monitors = (watch.monitor for watch in system.encoding.watched if watch.declared.name == judged.name)
-        return "" if any(len(monitor.values) > 1 for monitor in monitors) else "no operation was recorded"
+        return "" if any(len(monitor.values) > 1 for monitor in monitors) else NO_OPERATION
     if judged.kind == "leads_to" and not any(
         leaf >= 2 for tree in trees for _, leaf in system.rules.footprints(tree)
     ):

@@ -79,8 +79,9 @@ class _Runner(Thread):
 
     @property
     def is_conclusive(self) -> bool:
-        """Whether its verdict decides."""
-        return self.result is not None and self.result.verdict is not Verdict.UNDECIDED
+        """Whether the other engine could find out no more."""
+        result = self.result
+        return result is not None and (result.verdict is not Verdict.UNDECIDED or result.is_finished)
 
     def told(self) -> str:
         """How far it is, in a few words."""
@@ -90,7 +91,7 @@ class _Runner(Thread):
 
 
 def race(model: Model, request: Request, explore: Explore, progress: Progress | None) -> Result:
-    """Search with both engines at once; the first verdict other than undecided ends it.
+    """Search with both engines at once; the first that finds a violation or finishes ends it.
 
     Raises:
         Exception: what an engine raised, such as HiddenState, where no verdict came before.

@@ -38,6 +38,7 @@ class Request:
     symmetry: Symmetry = "auto"
     disk: str | None = None
     cluster: bool = False
+    allow_vacuous: bool = False
 
     def __post_init__(self) -> None:
         """Refuse what makes no sense."""

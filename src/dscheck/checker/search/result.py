@@ -60,6 +60,8 @@ class Result(ModelOutcome):
     """Of a search that was cut short: variables that seem to grow without end."""
     unjudged: tuple[str, ...]
     """Properties about the end that were not judged, because the search did not come so far."""
+    untested_durable: tuple[str, ...] = ()
+    """Variables declared with `durable`, if no node could crash."""
     stuck: int
     """States from which the goal of the broken @recoverable property is out of reach."""
     counts: Mapping[str, int | None]
@@ -100,6 +102,16 @@ class Result(ModelOutcome):
     def engine(self) -> str:
         """Which engine searched: explicit or symbolic."""
         return "explicit" if self.nodes is None else "symbolic"
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether the search covered all that it was asked to, so that a longer one would not help."""
+        return self.stop in ("exhausted", "depth")
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the search finished, but `depth` or a @bound cut off some runs."""
+        return self.is_finished and (self.stop == "depth" or self.pruned > 0)
 
     @property
     def bytes_per_state(self) -> float:

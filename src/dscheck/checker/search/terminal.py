@@ -33,6 +33,8 @@ def sentence(result: Result) -> str:
             return f"{result.model} holds{_scope(result)}"
         case Verdict.UNDECIDED if result.pruned and not result.states:
             return f"{result.model} is undecided: it begins beyond its bound, and no state was covered"
+        case Verdict.UNDECIDED if result.is_finished and not result.unjudged:
+            return f"{result.model} is undecided: {result.account.obstacle}"
         case Verdict.UNDECIDED:
             seen = f"in {_sample(result)}" if _is_judged(result) else f"seen; {_found(result)}"
             return f"{result.model} is undecided: no violation {seen}"
@@ -51,8 +53,13 @@ def warnings(result: Result) -> Iterator[str]:
             yield from (f"{name} says nothing: {why}" for name, why in result.vacuous)
         if result.unjudged:
             yield f"not judged: {_first(result.unjudged)}; that {_why_unjudged(result)}"
-        elif ends := [one.name for one in result.properties if one.kind in ENDINGS and _is_partial(result)]:
+        elif ends := [one.name for one in result.properties if one.kind in ENDINGS and result.is_partial]:
             yield f"{_first(ends)}: only runs that stay within what was covered were judged"
+        if result.untested_durable:
+            yield (
+                f"no node crashes, so durable has no effect on {_first(result.untested_durable)}: "
+                'allow a crash with budget("crash", 1)'
+            )
         if result.growing:
             yield (
                 f"{_first(result.growing)} grew until the end, and nothing seems to stop that: "
@@ -68,11 +75,6 @@ def warnings(result: Result) -> Iterator[str]:
         yield f"{result.checkpoint} lacks what came last: {result.unkept}"
     if result.request.audit == "all" and not result.audit_is_complete:
         yield f"the audit was cut short after {plural(result.audited, 'run')}"
-
-
-def _is_partial(result: Result) -> bool:
-    """Whether some runs go on where nobody looked."""
-    return result.stop == "depth" or result.pruned > 0
 
 
 def _why_unjudged(result: Result) -> str:
@@ -274,5 +276,5 @@ def numbers(result: Result) -> Iterator[tuple[str, str]]:
         yield "cluster", f"{plural(shared.workers, 'worker')}{lost}" if shared.workers else "not used"
     if result.race:
         yield "engines", result.race
-    if result.checkpoint and result.verdict is Verdict.UNDECIDED:
+    if result.checkpoint and result.verdict is Verdict.UNDECIDED and not result.is_finished:
         yield "go on", f"dscheck resume {quote(result.checkpoint)}"

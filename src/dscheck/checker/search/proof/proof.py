@@ -119,6 +119,10 @@ class Proof(ModelOutcome):
     def numbers(self) -> Iterator[tuple[str, str]]:
         return terminal.numbers(self)
 
+    def account_rows(self) -> Iterator[tuple[str, str]]:
+        """Yield the assumptions only: `numbers` has the rest."""
+        return (row for row in super().account_rows() if row[0] == "assumed")
+
     def facts(self) -> Iterator[str]:
         yield from super().facts()
         if self.gap is not None and self.gap.in_flight:

@@ -7,12 +7,14 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.account import Account, Exercise, Omission
 from dscheck.checker.errors import ModelError
 from dscheck.checker.interrupts import LimitReached, interruptible, limited
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import AIDS, ENDINGS, WATCHED
 from dscheck.checker.resources import default_memory
 from dscheck.checker.rules.system import System
+from dscheck.checker.search.accounting import bounds, zero_budgets
 from dscheck.checker.search.counterexample import show
 from dscheck.checker.search.explore import origin_of
 from dscheck.checker.search.proof.bounded_search import BoundedSearch, Reach
@@ -193,8 +195,10 @@ class _Attempt:
         self, stop: str, *, gap: Gap | None = None, finding: Finding | None = None, trace: Trace | None = None
     ) -> Proof:
         domains = self._domains if self._domains is not None else Domains(())
+        account = self._account()
         return Proof(
-            verdict=_verdict(stop, finding),
+            verdict=_verdict(stop, finding, account),
+            account=account,
             origin=origin_of(type(self._model)),
             params=self._model.params,
             request=self._request,
@@ -220,6 +224,16 @@ class _Attempt:
             questions=self._tally.questions,
             audited=self._audited,
             seconds=monotonic() - self._started,
+        )
+
+    def _account(self) -> Account:
+        """Return the account.  If the base case has no state within the bound, nothing was checked."""
+        states = self._reach.states if self._reach is not None else 0
+        names = [f"{name} ({kind})" for name, kind in _unseen(self._model, self._properties)]
+        return Account(
+            exercised=(Exercise("state", states), Exercise("rule", self._tally.checked)) if states else (),
+            left_out=(Omission(", ".join(names), len(names), "not part of the proof"),) if names else (),
+            assumptions=(*bounds(self._model), *zero_budgets(self._model)),
         )
 
     @property
@@ -272,7 +286,7 @@ def _unseen(model: Model, properties: Collection[str]) -> list[tuple[str, str]]:
     return [(name, kind) for name, kind in declared if name not in properties] + ends
 
 
-def _verdict(stop: str, finding: Finding | None) -> Verdict:
+def _verdict(stop: str, finding: Finding | None, account: Account) -> Verdict:
     if finding is not None:
         return Verdict.AT_FAULT if finding.kind == "fault" else Verdict.VIOLATED
-    return Verdict.HOLDS if stop == "proved" else Verdict.UNDECIDED
+    return account.verdict(complete=stop == "proved")

@@ -77,6 +77,8 @@ def _cut(proof: Proof) -> str:
             assert proof.reach is not None, "domains come from a search"
             seen = f"the values seen in {plural(proof.reach.states, 'state')}"
             return f"steps write ever new values; from {seen}, no step breaks {_named(proof.properties)}"
+        case "proved":
+            return "it begins beyond its bound, and no state was covered"
         case "time":
             return f"the time of {duration(proof.request.time or 0)} was over"
         case "memory":

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 def junit(result: Result) -> str:
     """The text of the file.  What was not decided is an error, never a success."""
     suite = Element("testsuite", name=f"dscheck {result.model}", time=f"{result.seconds:.3f}")
+    rows = (*result.account.rows(), *result.account.doubt_rows())
     for name, file, line in _tests(result):
         test = SubElement(suite, "testcase", classname=result.model, name=name)
         if line:
@@ -23,6 +24,8 @@ def junit(result: Result) -> str:
             test.set("line", str(line))
         for kind, message in _outcome(result, name):
             SubElement(test, kind, message=message).text = None if kind == "skipped" else str(result)
+        if name == "search" and rows:
+            SubElement(test, "system-out").text = "\n".join(f"{title:<9} {text}" for title, text in rows)
     for kind in ("failure", "error", "skipped"):
         plural = kind if kind == "skipped" else f"{kind}s"
         suite.set(plural, str(len(suite.findall(f"testcase/{kind}"))))
@@ -48,8 +51,17 @@ def _outcome(result: Result, name: str) -> Iterator[tuple[str, str]]:
             yield "error", result.sentence()
     elif name == failed or (finding is not None and finding.kind == "sometimes" and name in result.unreached):
         yield "failure", result.sentence()
-    elif result.stop not in ("exhausted", "depth") and not _is_reached(result, name):
+    elif not _is_decided(result, name):
         yield "skipped", f"not decided: {result.sentence()}"
+
+
+def _is_decided(result: Result, name: str) -> bool:
+    """Whether a property that is not violated was checked in full."""
+    if _is_reached(result, name):
+        return True
+    is_untested = bool(result.account.doubts) and name in dict(result.vacuous)
+    is_open = is_untested or name in (*result.unreached, *result.unjudged)
+    return result.is_finished and result.states > 0 and not is_open
 
 
 def _is_reached(result: Result, name: str) -> bool:

@@ -29,6 +29,7 @@ def sarif(result: Result) -> str:
         },
         "results": [_finding(result)] if result.verdict in _LEVELS else [],
         "invocations": [{"executionSuccessful": result.verdict is not Verdict.AT_FAULT}],
+        "properties": {"account": result.account.to_json()},
     }
     return json.dumps({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}, indent=1) + "\n"
 

@@ -1,0 +1,108 @@
+"""The account of a search or a proof: what it covered, left out and assumed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from dscheck.checker.account import Account, Doubt, Exercise, Omission
+from dscheck.checker.notation.properties import ENDINGS, PROPERTIES
+from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.rules.faults import can_happen
+from dscheck.checker.rules.instances import NEVER_HAS_TO, STRONG, WEAK, declared_fairness
+from dscheck.checker.search.properties import NO_OPERATION
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.result import Result
+
+
+def account_of(system: System, result: Result) -> Account:
+    """Return the account of a search; `result` need not have its verdict yet."""
+    model = system.model
+    counts = {"state": result.states, "transition": result.transitions}
+    return Account(
+        exercised=tuple(Exercise(unit, n) for unit, n in counts.items() if result.states and n is not None),
+        left_out=tuple(_omissions(system, result)),
+        assumptions=(
+            *_liveness_assumptions(model, {one.kind for one in result.properties}, result.actions),
+            *(bounds(model) if result.pruned else ()),
+            *([f"depth at most {result.depth}"] if result.stop == "depth" else ()),
+            *zero_budgets(model),
+        ),
+        untested=tuple(_untested(result)),
+        allow_vacuous=result.request.allow_vacuous,
+    )
+
+
+def bounds(model: Model) -> Iterator[str]:
+    """Yield the assumption that runs stay within the model's bounds, if it has any."""
+    if names := [declared.name for declared in model.declared("bound")]:
+        yield f"@bound {', '.join(names)}"
+
+
+def zero_budgets(model: Model) -> Iterator[str]:
+    """Yield the assumption that some declared faults never happen, if there are such."""
+    layout = model.layout
+    if names := [place.name for fault, place in layout.budgets.items() if not can_happen(layout, fault)]:
+        yield f"a fault budget of 0 for {', '.join(names)}"
+
+
+def untested_durable(model: Model) -> tuple[str, ...]:
+    """Return the variables declared with `durable(...)`, if no node can crash."""
+    if can_happen(model.layout, "crash"):
+        return ()
+    return tuple(
+        f"{cls.__name__}.{name}"
+        for cls in dict.fromkeys(map(type, model.layout.nodes))
+        for name, variable in variables_of(cls).items()
+        if variable.is_declared_durable
+    )
+
+
+def _liveness_assumptions(
+    model: Model, kinds: Collection[str], taken: Mapping[str, int | None]
+) -> Iterator[str]:
+    """Yield what the checked kinds of properties assume.  No name is cut: any may be an adversary's step."""
+    fairness = dict.fromkeys(("restart", "heal"), WEAK)
+    fairness |= {
+        one.name: declared_fairness(one) for kind in ("action", "receive") for one in model.declared(kind)
+    }
+    fair = {name: fairness[name] for name, count in taken.items() if count != 0 and name in fairness}
+    fair = {name: strength for name, strength in fair.items() if strength != NEVER_HAS_TO}
+    needs_fairness = any(kind in kinds for kind in ENDINGS if kind != "recoverable")
+    if needs_fairness and fair:
+        groups = {
+            word: [name for name in fair if fair[name] == strength]
+            for word, strength in (("weak", WEAK), ("strong", STRONG))
+        }
+        listed = (f"{word} fairness of {', '.join(names)}" for word, names in groups.items() if names)
+        yield f"{' and '.join(listed)} (write fair=False for an adversary or a user)"
+    handlers = [one.name for one in model.declared("receive") if taken.get(one.name) != 0]
+    needs_delivery = "recoverable" in kinds or (needs_fairness and not fair.keys().isdisjoint(handlers))
+    if model.network == "persistent" and handlers and needs_delivery:
+        yield 'no message is lost forever (network = "persistent")'
+
+
+def _omissions(system: System, result: Result) -> Iterator[Omission]:
+    checked = {one.name for one in result.properties}
+    declared = (one.name for kind in PROPERTIES for one in system.model.declared(kind))
+    if names := [name for name in declared if name not in checked]:
+        yield Omission(", ".join(names), len(names), "not selected", "leave out --property")
+    if system.spec is not None:
+        spec = system.spec.model
+        if names := [one.name for kind in ENDINGS for one in spec.declared(kind)]:
+            reason = "@refines does not check the liveness of the abstract model"
+            what = ", ".join(f"{spec}.{name}" for name in names)
+            yield Omission(what, len(names), reason, f"state it in {system.model} too")
+
+
+def _untested(result: Result) -> Iterator[Doubt]:
+    """Yield the reasons why the limits of a finished search kept properties from failing."""
+    if result.finding is not None or not result.is_partial:
+        return
+    vacuous = dict(result.vacuous)
+    if NO_OPERATION in vacuous.values() and all(one.name in vacuous for one in result.properties):
+        limit = "--depth" if result.stop == "depth" else "the @bound"
+        yield Doubt(f"nothing was tested: {NO_OPERATION} within {limit}", f"raise {limit}")
