@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from time import perf_counter
@@ -56,6 +56,8 @@ from dscheck.histories.plain import history_from
 from dscheck.histories.reading import Source, read
 from dscheck.histories.size_limits import size_limits
 
+_SMALL: Final = 5_000
+"""Operations."""
 _REGISTERS: Final = ("register", "cas-register", "kv")
 """Data types of which session guarantees and staleness are known."""
 
@@ -102,10 +104,9 @@ def verify(
             options: dict[str, Any] = {"model": model, "consistency": consistency, "time": time}
             options |= {"memory": memory, "cluster": cluster, "allow_vacuous": allow_vacuous}
             return verify_in_pieces(_file(history), disk, **options)
-        memory = default_memory_to_check() if memory is None else memory
         if isinstance(path := history, str | os.PathLike):
             try:
-                with limited(None, memory):
+                with _limited(None, memory, is_small=_is_small(Path(path))):
                     history = read(path)
             except LimitReached as reached:
                 return unread([Path(path)], str(reached), consistency)
@@ -127,7 +128,7 @@ def _verify_whole(
         history = with_our_names(history, model)
     asked = list(dict.fromkeys(resolve(name) for name in consistency))
     try:
-        with limited(time, memory) as limit:
+        with _limited(time, memory, is_small=len(history) < _SMALL) as limit:
             named = ""
             if isinstance(model, str):
                 named = datatypes.of_transactions(history, model)
@@ -153,6 +154,23 @@ def _verify_whole(
         remarks=tuple(filter(None, map(databases.remark, consistency))),
         account=account + Account(allow_vacuous=allow_vacuous),
     )
+
+
+@contextmanager
+def _limited(time: float | None, memory: int | None, *, is_small: bool) -> Iterator[Limit]:
+    """As `limited`, with the default for `memory`.
+
+    For small input only the searches enforce the default: starting the alarm thread would take longer than
+    most such checks.
+    """
+    most = default_memory_to_check() if memory is None else memory
+    with limited(time, memory if is_small else most) as limit:
+        limit.memory = most
+        yield limit
+
+
+def _is_small(file: Path) -> bool:
+    return file.is_file() and file.stat().st_size < 100 * _SMALL
 
 
 def _file(history: object) -> Source:
@@ -239,8 +257,8 @@ class HistoryChecks:
     def strongest_of(self, other: History) -> list[Judgement]:
         """Check another history of the same data type at the default level."""
         if not self._stopped:
-            with suppress(LimitReached), limited(self._limit.seconds, self._limit.memory) as limit:
-                checks = HistoryChecks(other, self.specification, self.datatype, limit)
+            with suppress(LimitReached), limited(self._limit.seconds):
+                checks = HistoryChecks(other, self.specification, self.datatype, self._limit)
                 return checks.by_family([self.default()])
         return []
 
