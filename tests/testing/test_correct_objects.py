@@ -179,7 +179,7 @@ class Served:
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("kind", [Counters, Gives, Patient, Exits, Impatient, Served])
 def test_nothing_is_said_against_what_is_right(kind: type[Any]) -> None:
-    linearizable(lambda: kind(), settings=FEW)()
+    linearizable(lambda: kind(), settings=FEW, allow_vacuous=kind is Exits)()  # all its calls raise
 
 
 @pytest.mark.slow

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from inspect import signature
 from traceback import format_exception_only
 from typing import Any, Final
@@ -12,16 +14,20 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from hypothesis.errors import Flaky
 
+from dscheck.checker.account import Account, Doubt, Exercise
 from dscheck.checker.amounts import plural
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.values import show
 from dscheck.testing.model_runs import Possible, Walks
+from dscheck.testing.vacuity import demand_holds
 
 _FAULTS: Final = ("crash", "restart", "lose", "duplicate", "partition", "heal")
 
 
-def conforms(model: Model | type[Model], adapter: Callable[[], Any], *, steps: int = 20) -> None:
+def conforms(
+    model: Model | type[Model], adapter: Callable[[], Any], *, steps: int = 20, allow_vacuous: bool = False
+) -> None:
     """Drives an implementation through random runs of a model, and compares them after each step.
 
         class MyLock:
@@ -48,10 +54,12 @@ def conforms(model: Model | type[Model], adapter: Callable[[], Any], *, steps: i
         model: the model with its parameters, or its class.
         adapter: the class of the adapter, or whatever makes one.
         steps: how many there are at most in a run.
+        allow_vacuous: pass even if no step was taken, or nothing was compared after one.
 
     Raises:
         AssertionError: with the shortest run found in which they differ.
-        DscheckError: the adapter lacks a method, or tells of a variable that the model does not have.
+        DscheckError: the adapter lacks a method, or reports a variable that the model does not have, or
+            nothing was tested.
     """
     model = model if isinstance(model, Model) else model()
     name = getattr(adapter, "__name__", type(adapter).__name__)
@@ -59,14 +67,27 @@ def conforms(model: Model | type[Model], adapter: Callable[[], Any], *, steps: i
         _check(model, one, name)
         walks = Walks(model, [fault for fault in _FAULTS if hasattr(one, fault)])
 
-    shown = shorter = _searched(walks, steps, adapter, name)
+    tally: Counter[str] = Counter()
+    difference = partial(_difference, walks, adapter, name, tally)
+    shown = shorter = _searched(walks, steps, difference)
     while shorter is not None:
-        shown = _without_detours(walks, shorter, adapter, name)
-        shorter = _searched(walks, len(shown.walk) - 2, adapter, name)
+        shown = _without_detours(walks, shorter, difference)
+        shorter = _searched(walks, len(shown.walk) - 2, difference)
     if shown is not None:
         count = plural(len(shown.walk) - 1, "step")
         run = walks.told(shown.walk)
         raise AssertionError(f"{name} differs from {model} after {count}\n\n{run}\n\n{shown.what}")
+    demand_holds(name, _account(tally) + Account(allow_vacuous=allow_vacuous))
+
+
+def _account(tally: Counter[str]) -> Account:
+    doubt = Doubt("no step was taken", "no action of the model is enabled at the start, or steps is 0")
+    if tally["step"]:
+        doubt = Doubt("nothing was compared", "let state() return some of the model's variables")
+    return Account(
+        exercised=tuple(Exercise(unit, tally[unit]) for unit in ("run", "step", "comparison")),
+        untested=() if tally["comparison"] else (doubt,),
+    )
 
 
 class _Different(Exception):  # noqa: N818 - what was looked for
@@ -77,14 +98,17 @@ class _Different(Exception):  # noqa: N818 - what was looked for
         self.walk, self.what = walk, "\n".join(f"     {line}" for line in what)
 
 
-def _searched(walks: Walks, steps: int, adapter: Callable[[], Any], name: str) -> _Different | None:
+_Compare = Callable[[Sequence[Possible]], _Different | None]
+
+
+def _searched(walks: Walks, steps: int, difference: _Compare) -> _Different | None:
     """A difference after at most so many steps, if one is found."""
     found: list[_Different] = []
 
     @settings(phases=[Phase.reuse, Phase.generate], deadline=None, report_multiple_bugs=False)
     @given(st.integers(0, walks.starts - 1), st.lists(st.integers(0, 2**16 - 1), max_size=steps))
     def drive(start: int, numbers: list[int]) -> None:
-        if different := _difference(walks, walks.walk(start, numbers), adapter, name):
+        if different := difference(walks.walk(start, numbers)):
             found.append(different)
             raise different
 
@@ -97,11 +121,11 @@ def _searched(walks: Walks, steps: int, adapter: Callable[[], Any], name: str) -
     return found[0] if found else None
 
 
-def _without_detours(walks: Walks, found: _Different, adapter: Callable[[], Any], name: str) -> _Different:
+def _without_detours(walks: Walks, found: _Different, difference: _Compare) -> _Different:
     """A run that shows a difference, though perhaps another one, and of which no step can be left out."""
     at = len(found.walk) - 1
     while at > 0:
-        shorter = _difference(walks, walks.without(found.walk, at), adapter, name)
+        shorter = difference(walks.without(found.walk, at))
         if shorter is not None and len(shorter.walk) < len(found.walk):
             found, at = shorter, len(shorter.walk)
         at -= 1
@@ -109,9 +133,10 @@ def _without_detours(walks: Walks, found: _Different, adapter: Callable[[], Any]
 
 
 def _difference(
-    walks: Walks, walk: Sequence[Possible], adapter: Callable[[], Any], name: str
+    walks: Walks, adapter: Callable[[], Any], name: str, tally: Counter[str], walk: Sequence[Possible]
 ) -> _Different | None:
     """Where the implementation first differs along a run, and in what; None if it does not."""
+    tally["run"] += 1
     with _made(adapter) as driven:
         for number, (_, step, (*_, state)) in enumerate(walk, 1):
             try:
@@ -120,7 +145,10 @@ def _difference(
             except Exception as raised:
                 error = "".join(format_exception_only(raised)).strip()
                 return _Different(walk[:number], [f"{name} does not allow the last step: {error}"])
-            lines = list(_states(step.state, driven.state(), name))
+            variables = driven.state()
+            if number > 1:
+                tally.update(step=1, comparison=len(variables) + hasattr(driven, "allows"))
+            lines = list(_states(step.state, variables, name))
             lines = lines or list(_answers(walks.allowed(state), driven, name))
             if lines:
                 return _Different(walk[:number], lines)

@@ -120,7 +120,7 @@ def by_specification(thing: Any, specification: Specification | str, level: Leve
     def judge(operations: Sequence[Operation]) -> Finding | None:
         history = [_recorded(thing, one, timed=level is not Level.SERIALIZABLE) for one in operations]
         if (told := repr(history)) not in known:
-            found = verify(history, model=specification, consistency=[asked])
+            found = verify(history, model=specification, consistency=[asked], allow_vacuous=True)
             if found.verdict is Verdict.UNDECIDED:
                 raise DscheckError(str(found))
             known[told] = None if found else Finding(str(found), lambda: found)

@@ -10,6 +10,7 @@ from typing import Any, Final, TypedDict
 from hypothesis import HealthCheck, Phase, Verbosity, given, settings
 from hypothesis.strategies import SearchStrategy
 
+from dscheck.checker.account import Account
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.outcome import CheckFailed
 from dscheck.checker.specifications.specification import Specification
@@ -22,7 +23,9 @@ from dscheck.testing.concurrency.points import Line, put_under_test
 from dscheck.testing.concurrency.reporting import report
 from dscheck.testing.concurrency.schedules import Choices, Schedule, runs
 from dscheck.testing.concurrency.stand_ins import installed
+from dscheck.testing.concurrency.tally import Tally
 from dscheck.testing.concurrency.threads import Refused
+from dscheck.testing.vacuity import demand_holds
 
 Test = Callable[..., Any]
 """A function that pytest collects; here it makes an object."""
@@ -47,6 +50,8 @@ class Options(TypedDict, total=False):
     """Whether a client may be cancelled while it waits; of asyncio only."""
     settings: settings
     """Hypothesis's own, such as `max_examples`: how many programs are tried."""
+    allow_vacuous: bool
+    """Whether the test passes although no calls overlapped, or all of them raised."""
 
 
 _DEFAULT: Final[Options] = {
@@ -56,6 +61,7 @@ _DEFAULT: Final[Options] = {
     "calls": 3,
     "schedules": 100,
     "cancel": False,
+    "allow_vacuous": False,
 }
 _PROGRAMS: Final = 50
 """How many are drawn at most for threads, unless `settings` say so: they are slower than tasks."""
@@ -112,10 +118,7 @@ class _Trial:
         self._thing = thing
         self._level = level
         self._options = options
-        self._refused: dict[str, Exception] = {}
-        """The last error of methods that raised any."""
-        self._useful: set[str] = set()
-        """The methods that gave something."""
+        self._tally = Tally()
         self._wrong: dict[str, _Wrong] = {}
         """The programs that are known to go wrong: who shrinks them wants to see that again."""
         self._id = "".join(one if one.isalnum() else "_" for one in f"{test.__module__}.{test.__qualname__}")
@@ -152,7 +155,7 @@ class _Trial:
             phases=[phase for phase in Phase if phase is not Phase.explain],
             suppress_health_check=list(HealthCheck),
         )(given(program=drawn)(attempt))()
-        self._demand_calls()
+        self._demand_exercise()
 
     def _demand_names(self, program: Program) -> None:
         """Raise DscheckError for an example that calls what the object does not have."""
@@ -160,14 +163,16 @@ class _Trial:
             if not hasattr(self._thing, name):
                 raise DscheckError(f"{self._name} has no {name}: the @example is out of date")
 
-    def _demand_calls(self) -> None:
-        """Raise DscheckError if a method never got what it needs: then nothing was tested."""
-        for name, error in self._refused.items():
-            if name not in self._useful and isinstance(error, TypeError | AttributeError | NameError):
+    def _demand_exercise(self) -> None:
+        """Raise DscheckError if no program could have failed."""
+        for name, error in self._tally.always_raised.items():
+            if isinstance(error, TypeError | AttributeError | NameError):
                 raise DscheckError(
                     f"every call of {name} raised {error!r}: annotate what it takes, or say what to draw, as "
                     "in arguments={'size': hypothesis.strategies.integers(1, 3)}"
                 ) from error
+        account = self._tally.account(are_tasks=self._subject.is_async)
+        demand_holds(self._name, account + Account(allow_vacuous=self._options["allow_vacuous"]))
 
     def _try(self, program: Program) -> None:
         """Run a program under many schedules; raise _Wrong for the first that goes wrong."""
@@ -179,8 +184,7 @@ class _Trial:
             for choices, operations in runs(partial(self._play, program), self._options["schedules"]):
                 if len(self._subject.written) > known:
                     break
-                self._refused |= {one.call[0]: one.error for one in operations if one.error}
-                self._useful |= {one.call[0] for one in operations if not one.error}
+                self._tally.add(operations)
                 if found := judge(operations):
                     self._wrong[name] = _Wrong(
                         found, self._told(program, choices.schedule, operations, found)

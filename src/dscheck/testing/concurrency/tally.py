@@ -1,0 +1,63 @@
+"""Counts over all schedules of a test, from which its account is made."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from itertools import combinations
+
+from dscheck.checker.account import Account, Doubt, Exercise, Omission
+from dscheck.testing.concurrency.operations import Operation
+
+
+class Tally:
+    """The calls that were made, and how many pairs of them overlapped."""
+
+    def __init__(self) -> None:
+        self._schedules = 0
+        self._overlaps = 0
+        self._calls: Counter[str] = Counter()
+        self._raised: Counter[str] = Counter()
+        self._last_errors: dict[str, BaseException] = {}
+
+    def add(self, operations: Sequence[Operation]) -> None:
+        """Count the operations of one schedule, given in the order in which they began."""
+        self._schedules += 1
+        self._calls.update(one.call[0] for one in operations)
+        self._raised.update(one.call[0] for one in operations if one.error is not None)
+        self._last_errors |= {one.call[0]: one.error for one in operations if one.error is not None}
+        pairs = combinations(operations, 2)
+        self._overlaps += sum(first.ended is None or second.began < first.ended for first, second in pairs)
+
+    @property
+    def always_raised(self) -> dict[str, BaseException]:
+        """The last error of each method that raised in every call."""
+        errors = self._last_errors.items()
+        return {name: error for name, error in errors if self._raised[name] == self._calls[name]}
+
+    def account(self, *, are_tasks: bool) -> Account:
+        """Return the account; `are_tasks` says that clients were asyncio tasks, not threads."""
+        calls, raised = self._calls.total(), self._raised.total()
+        untested: tuple[Doubt, ...] = ()
+        if calls and raised == calls:
+            name, error = next(iter(self._last_errors.items()))
+            remedy = "return an object that works in any thread or task, or set arguments="
+            untested = (Doubt(f"every call raised, such as {name} with {error!r}", remedy),)
+        elif not self._overlaps:
+            remedy = (
+                "clients are tasks, because the test or a method is `async def`, and switch only at `await`"
+                if are_tasks
+                else "threads switch only in the Python code of the object's own package"
+            )
+            untested = (Doubt("no two calls overlapped", remedy),)
+        return Account(
+            left_out=tuple(
+                Omission(f"method {name}", self._calls[name], f"it always raised {type(error).__name__}")
+                for name, error in self.always_raised.items()
+            ),
+            exercised=(
+                Exercise("schedule", self._schedules),
+                Exercise("call", calls, {"raised": raised, "overlapping pairs": self._overlaps}),
+            ),
+            untested=untested,
+        )

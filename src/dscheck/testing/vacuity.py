@@ -1,0 +1,15 @@
+"""The last step of a test that found no violation: it passes only if its account supports that."""
+
+from __future__ import annotations
+
+from dscheck.checker.account import Account
+from dscheck.checker.errors import DscheckError
+from dscheck.checker.verdict import Verdict
+
+
+def demand_holds(name: str, account: Account) -> None:
+    """Raise DscheckError, with the account, unless the test of `name` could have failed."""
+    if account.verdict(complete=True) is not Verdict.HOLDS:
+        details = [f"  {title:<9} {text}" for title, text in account.rows()]
+        reasons = [f"{name}: nothing was tested: {doubt}" for doubt in account.doubts]
+        raise DscheckError("\n".join([*reasons, *details, "  allow_vacuous=True accepts such a test"]))

@@ -1,0 +1,85 @@
+"""A test in which nothing could have failed does not pass."""
+
+from __future__ import annotations
+
+import asyncio
+import sqlite3
+
+import pytest
+from hypothesis import settings
+
+from climbing import Ladder
+from dscheck import DscheckError
+from dscheck.testing import conforms, linearizable, sequentially_consistent, serializable
+
+FEW = settings(max_examples=3, derandomize=True, database=None)
+
+
+class Seats:
+    """sqlite3 refuses a connection from another thread."""
+
+    def __init__(self):
+        self.db = sqlite3.connect(":memory:")
+
+    def book(self, seat: int) -> bool:
+        return bool(self.db.execute("select ?", (seat,)).fetchone())
+
+
+class Offline:
+    async def get(self) -> int:
+        await asyncio.sleep(0)
+        raise ConnectionError
+
+
+class Numbers:
+    """Racy in threads; but its `async def` makes the clients tasks, which never switch within `next`."""
+
+    def __init__(self):
+        self._n = 0
+
+    def next(self) -> int:
+        n = self._n
+        self._n = n + 1
+        return n
+
+    async def aclose(self) -> None:
+        pass
+
+
+@pytest.mark.parametrize("check", [linearizable, sequentially_consistent, serializable])
+@pytest.mark.parametrize(
+    ("make", "reason"),
+    [
+        (Seats, "every call raised, such as book with ProgrammingError"),
+        (Offline, "every call raised, such as get with ConnectionError"),
+        (Numbers, "no two calls overlapped; clients are tasks"),
+    ],
+)
+def test_shared_objects(check, make, reason):
+    with pytest.raises(DscheckError, match=f"nothing was tested: {reason}"):
+        check(make, settings=FEW, schedules=5)()
+    check(make, settings=FEW, schedules=5, allow_vacuous=True)()
+
+
+def test_a_specification_does_not_excuse_calls_that_all_raise():
+    class Store:
+        def get(self, key: str) -> int:
+            raise ConnectionError
+
+    with pytest.raises(DscheckError, match="nothing was tested: every call raised"):
+        linearizable(Store, settings=FEW, spec="kv")()
+
+
+class Blind:
+    def climb(self, climber, rungs):
+        pass
+
+    def state(self):
+        return {}
+
+
+@pytest.mark.parametrize(("steps", "reason"), [(5, "nothing was compared"), (0, "no step was taken")])
+def test_conformance(steps, reason):
+    with pytest.raises(DscheckError, match=f"nothing was tested: {reason}"):
+        conforms(Ladder, Blind, steps=steps)
+    conforms(Ladder, Blind, steps=steps, allow_vacuous=True)
