@@ -21,7 +21,8 @@ FILE = Path(climbing.__file__)
 @pytest.mark.slow
 def test_every_combination_is_searched() -> None:
     told = dscheck("sweep", "two_phase_commit", "raft", "--nodes", "1..2", "--terms", "1,2", "--depth", 3)
-    heading, *rows = told.stdout.splitlines()
+    heading, *rows = told.stdout.partition("\nwarning: ")[0].splitlines()
+    assert "warning: Raft: commits was not reached up to depth 3" in told.stdout
     assert heading.split() == ["nodes", "terms", "verdict"]
     values = [tuple(row.split()[:3]) for row in rows]
     assert values[:2] == [("1", "TwoPhaseCommit", "holds"), ("2", "TwoPhaseCommit", "holds")]
@@ -65,7 +66,7 @@ def test_what_is_there_is_not_searched_again(tmp_path: Path) -> None:
     first = dscheck(*args)
     files = {file: file.stat().st_mtime_ns for file in kept.iterdir()}
     assert len(files) == 2
-    assert dscheck(*args).stdout == first.stdout
+    assert (first.stdout.count("(reused)"), dscheck(*args).stdout.count("(reused)")) == (0, 2)
     assert {file: file.stat().st_mtime_ns for file in kept.iterdir()} == files
     searches = json.loads((tmp_path / "table.json").read_text("utf-8"))["searches"]
     assert [search["arguments"][1] for search in searches] == ["--climbers=1", "--climbers=2"]

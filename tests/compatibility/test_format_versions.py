@@ -35,6 +35,10 @@ def result():
     return json.dumps(explore(WRONG()).to_json())
 
 
+def as_searched(result):
+    return {**json.loads(result), "inputs": {"files": {}, "environment": {}}}
+
+
 @pytest.fixture(params=["search.json", "command.json", "replay", "sweep"])
 def stored(request, result, tmp_path):
     """A stored JSON file, and the command that reads it."""
@@ -43,7 +47,7 @@ def stored(request, result, tmp_path):
         return tmp_path / "result.json", ("replay", tmp_path / "result.json")
     if request.param == "sweep":
         command = ("sweep", "two_phase_commit", "--into", tmp_path)
-        with patch.object(Here, "run", return_value=result):
+        with patch.object(Here, "run", return_value=as_searched(result)):
             dscheck(*command)
         return next(tmp_path.glob("*.json")), command
     dscheck("explore", "two_phase_commit", "--states", 5, "--checkpoint", tmp_path)
@@ -118,7 +122,7 @@ def test_a_checkpoint_outlives_the_package_version(tmp_path):
 
 
 def test_a_sweep_folder_outlives_the_package_version(result, tmp_path):
-    with patch.object(Here, "run", return_value=result) as run:
+    with patch.object(Here, "run", return_value=as_searched(result)) as run:
         for version in ("0.0.1", "9.0.0"):
             with patch("importlib.metadata.version", return_value=version):
                 dscheck("sweep", "two_phase_commit", "--into", tmp_path)

@@ -11,22 +11,24 @@ from hashlib import sha256
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Lock
-from typing import Final
+from typing import Any, Final
 
 from dscheck.checker.cluster import Cluster
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.importing import modules_beside
 from dscheck.checker.notation.model import Model
 from dscheck.checker.resources import default_memory, default_workers
+from dscheck.cli import dependencies
 
 _TETHERED: Final = """
-import os, threading
-from dscheck.cli import main
+import os, sys, threading
+from dscheck.cli import dependencies, main
 threading.Thread(target=lambda: os.read(0, 1) or os._exit(3), daemon=True).start()
-main(prog_name="dscheck")
+with dependencies.recorded(sys.argv.pop(1)):
+    main(prog_name="dscheck")
 """
 """The command, which ends when its input does: so with us, even if we are killed."""
-_COMMAND: Final = (sys.executable, "-P", "-c", _TETHERED, "explore")
+_COMMAND: Final = (sys.executable, "-P", "-c", _TETHERED)
 _FOLDER_VERSION: Final = "0.1.0"
 """Part of the file names in a sweep folder: the first release whose results are still reused.
 
@@ -73,20 +75,23 @@ class Here:
         self._running: set[subprocess.Popen[str]] = set()
         self._is_over, self._lock = False, Lock()
 
-    def run(self, job: Job) -> str:
-        """Its result, as JSON.  Raises NoResultError."""
+    def run(self, job: Job) -> dict[str, Any]:
+        """Return its result as JSON data, with the `inputs` that it read.  Raises NoResultError."""
         model, *asked = job.arguments  # which count more than the share, as they come later
         with TemporaryDirectory(prefix="dscheck-") as room:
-            result = Path(room) / "result.json"
-            with self._start([*_COMMAND, model, *self._share, *asked, f"--json={result}"]) as process:
+            result, inputs = Path(room) / "result.json", Path(room) / "inputs.json"
+            command = [*_COMMAND, str(inputs), "explore", model, *self._share, *asked, f"--json={result}"]
+            with self._start(command) as process:
                 told = "".join(process.stderr or ())
                 process.wait()
             with self._lock:
                 self._running.discard(process)
-            if not result.exists():
+            if not (result.exists() and inputs.exists()):
                 last = told.strip().rpartition("\n")[2]
                 raise NoResultError(last or f"it ended with status {process.returncode}")
-            return result.read_text("utf-8")
+            found = json.loads(result.read_bytes())
+            home = Path(found["model"]["file"] or job.file).parent
+            return {**found, "inputs": dependencies.describe(inputs, home)}
 
     def _start(self, command: list[str]) -> subprocess.Popen[str]:
         with self._lock:
@@ -118,8 +123,8 @@ class Elsewhere:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
 
-    def run(self, job: Job) -> str:
-        """Its result, as JSON.  Raises NoResultError."""
+    def run(self, job: Job) -> dict[str, Any]:
+        """Return its result, as `Here.run` does."""
         [result] = self._cluster.map(_as_guest, [job])
         return result
 
@@ -128,7 +133,7 @@ class Elsewhere:
         self._cluster.abandon()
 
 
-def _as_guest(job: Job) -> str:
+def _as_guest(job: Job) -> dict[str, Any]:
     """Run a job on a machine that has none of the user's files."""
     model, *asked = job.arguments
     with TemporaryDirectory(prefix="dscheck-") as room, closing(Here(default_workers())) as here:
@@ -140,4 +145,4 @@ def _as_guest(job: Job) -> str:
                 (home / name).write_bytes(source)
         result = here.run(replace(job, arguments=[model, *asked]))
     guest, own = (json.dumps(str(folder))[1:-1] for folder in (home, job.file.parent))
-    return result.replace(guest, own)  # so that its trace can be replayed where the model is
+    return dict(json.loads(json.dumps(result).replace(guest, own)))  # to replay its trace where the model is

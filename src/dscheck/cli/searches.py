@@ -2,30 +2,32 @@
 
 from __future__ import annotations
 
-import json
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
+from decimal import Decimal
 from functools import partial
+from itertools import compress
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Final
 
-from dscheck.checker.amounts import duration, listed
+from dscheck.checker.account import Account, Exercise
+from dscheck.checker.amounts import duration, listed, plural
 from dscheck.checker.cluster import connected
-from dscheck.checker.files import whole
 from dscheck.checker.line import Line
 from dscheck.checker.notation.model import Model
 from dscheck.checker.resources import default_workers
-from dscheck.checker.stored import RESULT, SWEEP
+from dscheck.checker.stored import SWEEP
 from dscheck.checker.verdict import Verdict
 from dscheck.checker.version import version
-from dscheck.cli.jobs import Elsewhere, Here, Job, NoResultError
+from dscheck.cli.jobs import Elsewhere, Here, Job
+from dscheck.cli.shared_flags import qualified
+from dscheck.cli.sweep_cache import result_of
 
 _ROLES: Final = {Verdict.HOLDS: "good", Verdict.UNDECIDED: "warning"}
-_ROW: Final = {"verdict": {verdict.value for verdict in Verdict}, "sentence": str, "cost": {"seconds": float}}
-"""The part of a stored result that the table uses."""
 
 
 @dataclass(frozen=True)
@@ -74,6 +76,7 @@ class Table:
         self.cells = cells
         self.results: list[dict[str, Any]] = []
         """Of each cell that is done the result, as `dscheck explore --json` has it."""
+        self._reused: list[bool] = []
         names = dict.fromkeys(name for cell in cells for name in cell.params)
         values = {name: {str(cell.params.get(name, "")) for cell in cells} for name in names}
         self._widths = {
@@ -89,46 +92,90 @@ class Table:
         columns = (f"{values.get(name, '')!s:<{width}}" for name, width in self._widths.items())
         return Line(role, "".join(columns) + told)
 
-    def add(self, result: dict[str, Any]) -> Line:
-        """The result of the next cell, in one line."""
+    def add(self, result: dict[str, Any], *, is_reused: bool) -> Line:
+        """Store the result of the next cell, and return its row."""
         cell = self.cells[len(self.results)]
         self.results.append(result)
+        self._reused.append(is_reused)
         verdict = Verdict(result["verdict"])
         role = _ROLES.get(verdict, "bad")
         if cell.is_mutant:
             role = "good" if verdict is Verdict.VIOLATED else "plain"
-        took = result.get("cost", {}).get("seconds", 0.0)
-        return self._line(role, cell.params, f"{result['sentence']}  ({duration(took)})")
+        remark = "reused" if is_reused else duration(result.get("cost", {}).get("seconds", 0.0))
+        if count := len(_warnings(result)):
+            remark += f", {plural(count, 'warning')}"
+        return self._line(role, cell.params, f"{result['sentence']}  ({remark})")
+
+    @property
+    def account(self) -> Account:
+        """The number of searches by verdict, and what those that hold have assumed."""
+        held = [result for result in self.results if Verdict(result["verdict"]) is Verdict.HOLDS]
+        assumptions = [text for result in held for text in _account(result).assumptions]
+        reused = list(compress(self.results, self._reused))
+        if reused:
+            assumptions.append(f"{plural(len(reused), 'result')} reused, as the input files are unchanged")
+        if old := sum("inputs" not in result for result in reused):
+            assumptions.append(f"{old} of them stored by dscheck 0.1.0, with inputs found by a short search")
+        counts = Counter(result["verdict"] for result in self.results)
+        return Account(
+            exercised=(Exercise("result", len(self.results), dict(counts)),),
+            assumptions=tuple(dict.fromkeys(assumptions)),
+        )
 
     def _verdicts(self, variant: type[Model]) -> set[Verdict]:
         done = zip(self.cells, self.results, strict=False)
         return {Verdict(found["verdict"]) for cell, found in done if cell.variant is variant}
 
-    @property
-    def _missed(self) -> list[str]:
-        """Mutants that no search has caught."""
-        mutants = dict.fromkeys(cell.variant for cell in self.cells if cell.is_mutant)
-        return [mutant.__name__ for mutant in mutants if Verdict.VIOLATED not in self._verdicts(mutant)]
+    def _uncaught(self, *, is_decided: bool) -> list[str]:
+        """The mutants that no search caught: those that hold everywhere, or the others."""
+        mutants = {cell.variant: self._verdicts(cell.variant) for cell in self.cells if cell.is_mutant}
+        return [
+            mutant.__name__
+            for mutant, found in mutants.items()
+            if Verdict.VIOLATED not in found and (found == {Verdict.HOLDS}) is is_decided
+        ]
 
     @property
     def exit_code(self) -> int:
-        """As of one search: what weighs most counts, and a mutant that nobody has caught is a violation."""
+        """The exit code of the worst verdict; a mutant that holds everywhere counts as a violation."""
         found = {verdict for cell in self.cells for verdict in self._verdicts(cell.model)}
-        if self._missed:
-            found.add(Verdict.VIOLATED)
-        order = (Verdict.AT_FAULT, Verdict.VIOLATED, Verdict.UNDECIDED)
-        return next((verdict.exit_code for verdict in order if verdict in found), Verdict.HOLDS.exit_code)
+        if Verdict.AT_FAULT in found:
+            return Verdict.AT_FAULT.exit_code
+        if Verdict.VIOLATED in found or self._uncaught(is_decided=True):
+            return Verdict.VIOLATED.exit_code
+        complete = found == {Verdict.HOLDS} and not self._uncaught(is_decided=False)
+        return self.account.verdict(complete=complete).exit_code
 
     def ending(self) -> Iterator[Line]:
-        """What there is to say of all together."""
-        if self._missed:
-            yield Line("bad", f"not caught: {listed(self._missed)}")
+        """Yield the lines below the table."""
+        done = zip(self.cells, self.results, strict=True)
+        notes = (f"{cell.variant.__name__}: {text}" for cell, result in done for text in _warnings(result))
+        yield from (Line("warning", f"warning: {text}") for text in dict.fromkeys(notes))
+        yield from (Line("note", f"assumed: {text}") for text in self.account.assumptions)
+        if missed := self._uncaught(is_decided=True):
+            yield Line("bad", f"not caught: {listed(missed)}")
+        if undecided := self._uncaught(is_decided=False):
+            yield Line("warning", f"not caught, but undecided: {listed(undecided)}")
 
     def to_json(self) -> dict[str, Any]:
         """The table as data: of each search its arguments, and the result as `explore --json` has it."""
-        done = zip(self.cells, self.results, strict=True)
-        searches = [{"arguments": cell.arguments, "result": result} for cell, result in done]
-        return {"schema": SWEEP.schema, "dscheck": version(), "searches": searches}
+        done = zip(self.cells, self.results, self._reused, strict=True)
+        searches = [
+            {"arguments": cell.arguments, "result": found, "reused": old} for cell, found, old in done
+        ]
+        account = self.account.to_json()
+        return {"schema": SWEEP.schema, "dscheck": version(), "searches": searches, "account": account}
+
+
+def _warnings(result: dict[str, Any]) -> list[str]:
+    """The doubts and warnings of a result without a violation."""
+    if result["verdict"] == Verdict.VIOLATED.value:
+        return []
+    return [*map(str, _account(result).doubts), *result.get("warnings", ())]
+
+
+def _account(result: dict[str, Any]) -> Account:
+    return Account.from_json(result.get("account", {}))
 
 
 def searched(
@@ -140,10 +187,12 @@ def searched(
     jobs: int | None,
     cluster: str | None,
     into: Path | None,
+    allow_vacuous: bool,
 ) -> Iterator[Line]:
     """Do all searches of a table, and tell of each in its order; `into` keeps their results."""
     limits = {"depth": depth, "time": time, "memory": memory}
-    asked = [f"--{name}={value}" for name, value in limits.items() if value is not None]
+    asked = [f"--{name}={Decimal(str(value)):f}" for name, value in limits.items() if value is not None]
+    asked += [qualified("--allow-vacuous")] if allow_vacuous else []
     if into is not None:
         into.mkdir(parents=True, exist_ok=True)
     with connected(cluster) as machines:
@@ -152,9 +201,10 @@ def searched(
         yield table.heading()
         with ThreadPoolExecutor(jobs) as pool, closing(searches):
             try:
-                yield from map(
-                    table.add, _in_order(pool, partial(_result, searches, asked, into), table.cells)
-                )
+                for result, is_reused in _in_order(
+                    pool, partial(_result, searches, asked, into), table.cells
+                ):
+                    yield table.add(result, is_reused=is_reused)
             finally:
                 pool.shutdown(wait=False, cancel_futures=True)
 
@@ -173,18 +223,8 @@ def _in_order(
     return (queue.get().result() for queue in finished)
 
 
-def _result(searches: Here | Elsewhere, asked: Sequence[str], into: Path | None, cell: Cell) -> Any:
-    """The result of one search, which may be there from an earlier sweep."""
+def _result(
+    searches: Here | Elsewhere, asked: Sequence[str], into: Path | None, cell: Cell
+) -> tuple[dict[str, Any], bool]:
     job = Job.of(cell.model, [*cell.arguments, *asked])
-    file = into and into / f"{cell.name}-{job.digest}.json"
-    if file and file.exists():
-        return RESULT.read(file, _ROW, "remove it, and the sweep repeats that search")
-    try:
-        result = searches.run(job)
-    except NoResultError as error:
-        return {"verdict": Verdict.AT_FAULT.value, "sentence": str(error)}
-    found = json.loads(result)
-    if file and found["stop"] != "interrupted":  # as when its machine was shut down
-        with whole(file) as draft:
-            draft.write_text(result, "utf-8")
-    return found
+    return result_of(job, searches, into and into / f"{cell.name}-{job.digest}.json")

@@ -18,7 +18,7 @@ from dscheck.cli.console import show
 from dscheck.cli.help_sections import Option, SectionedCommand, option
 from dscheck.cli.loading import is_reference, load
 from dscheck.cli.model_commands import limits
-from dscheck.cli.options import PREFIX, model_options, number, on_cluster
+from dscheck.cli.options import PREFIX, allow_vacuous, model_options, number, on_cluster
 from dscheck.cli.outputs import JSON, Output, Outputs
 from dscheck.cli.searches import Cell, Table, searched
 from dscheck.cli.shared_flags import merged
@@ -74,6 +74,7 @@ def _values(kind: click.ParamType[Any]) -> Callable[[str], list[Any]]:
 @click.command(cls=SweepCommand, no_args_is_help=True)
 @click.argument("names", metavar="MODEL...", nargs=-1, required=True, shell_complete=models)
 @option("What is searched", "--mutants", is_flag=True, help="Also all deliberately wrong variants.")
+@allow_vacuous("What is searched")
 @_limit("--depth", type=number(least=0), metavar="N", help="Go no further than N steps.")
 @limits
 @_limit("--jobs", type=number(least=1, most=1024), metavar="N", help="Searches at once.  [default: cores]")
@@ -83,7 +84,7 @@ def _values(kind: click.ParamType[Any]) -> Callable[[str], list[Any]]:
     "--into",
     type=click.Path(file_okay=False, path_type=Path),
     metavar="DIR",
-    help="Keep all results there, and search only for those that it lacks.",
+    help="Store results there, and reuse those whose input files are unchanged.",
 )
 @_outputs
 @click.pass_context

@@ -1,0 +1,58 @@
+"""The results in a sweep folder, and when one of them is reused."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from dscheck.checker.files import whole
+from dscheck.checker.notation.properties import ENDINGS
+from dscheck.checker.stored import RESULT
+from dscheck.checker.verdict import Verdict
+from dscheck.cli import dependencies
+from dscheck.cli.jobs import Elsewhere, Here, Job, NoResultError
+
+_DOUBT: Final = {"reason": str, "remedy": str}
+_SHAPE: Final = {
+    "verdict": {verdict.value for verdict in Verdict},
+    "sentence": str,
+    "warnings": [str],
+    "cost": {"seconds": float},
+    "covered": {"promises": [{"kind": str}]},
+    "account?": {"assumptions": [str], "untested": [_DOUBT], "left_out": [{"what": str, **_DOUBT}]},
+    "inputs?": dependencies.SHAPE,
+}
+"""The part of a stored result that a sweep uses."""
+_PROBE: Final = "--states=2000"
+
+
+def result_of(job: Job, searches: Here | Elsewhere, file: Path | None) -> tuple[dict[str, Any], bool]:
+    """Return the result of a search as JSON data, and whether it was reused from `file`."""
+    try:
+        if file and file.exists():
+            stored = RESULT.read(file, _SHAPE, "remove it, and the sweep repeats that search")
+            if _is_current(stored, job, searches):
+                return stored, True
+        result = searches.run(job)
+    except NoResultError as error:
+        return {"verdict": Verdict.AT_FAULT.value, "sentence": str(error)}, False
+    if file and result["stop"] != "interrupted":  # as when its machine was shut down
+        with whole(file) as temporary:
+            temporary.write_text(json.dumps(result, indent=1) + "\n", "utf-8")
+    return result, False
+
+
+def _is_current(stored: dict[str, Any], job: Job, searches: Here | Elsewhere) -> bool:
+    if Verdict(stored["verdict"]) in (Verdict.UNDECIDED, Verdict.AT_FAULT):
+        return False
+    if "inputs" in stored:
+        return dependencies.are_unchanged(stored["inputs"], job.file.parent)
+    # Release 0.1.0 recorded no inputs, and some of its liveness verdicts were wrong.  The name of the file
+    # covers `job.sources`; a short search shows whether the model reads anything else.
+    if any(checked["kind"] in ENDINGS for checked in stored["covered"]["promises"]):
+        return False
+    probe = searches.run(replace(job, arguments=[*job.arguments, _PROBE]))
+    is_covered = set(probe["inputs"]["files"]) <= set(job.sources)
+    return is_covered and Verdict(probe["verdict"]) is not Verdict.AT_FAULT
