@@ -1,5 +1,5 @@
 //! The engine of dscheck: it stores, searches and judges at compiled speed, and asks Python when it meets
-//! something new.  It knows no protocol, formats nothing and prints nothing.
+//! something new.  It knows no protocol, and prints only when an allocation fails.
 //!
 //! Models:
 //! * `rules`: what is known of a model, as decision trees over slots;
