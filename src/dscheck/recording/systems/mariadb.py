@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Any, ClassVar, Final
 
 from dscheck.recording.processes import Server, free_port, give, prepare, program
+from dscheck.recording.systems.placeholders import MARIADB_QUOTED
 from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.sql import CONNECTIONS, Database
 from dscheck.recording.systems.urls import mariadb_login, split
@@ -31,6 +32,7 @@ class MariaDB(Database):
     )
     known_as: ClassVar = {"repeatable-read": "mysql:repeatable-read", _SNAPSHOT: _SNAPSHOT}
     shares_tables = True
+    quoted = MARIADB_QUOTED
 
     _database: str | None = None
     """Where the tables are, once there is such a place."""

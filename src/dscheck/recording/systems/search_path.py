@@ -10,20 +10,15 @@ import re
 from typing import Any, Final
 
 from dscheck.checker.errors import DscheckError
+from dscheck.recording.systems.placeholders import POSTGRES_QUOTED
 
-_QUOTED: Final = re.compile(
-    r"""\b[eE]'(?:[^'\\]|\\.|'')*+'?|'[^']*+'?|"[^"]*+"?|--[^\n]*+|/\*.*?(?:\*/|\Z)"""
-    r"|(?<![\w$])(\$(?:[^\W\d]\w*+)?\$).*?(?:\1|\Z)",
-    re.DOTALL,
-)
-"""Strings, quoted names and comments."""
 _RESETS: Final = re.compile(r"(COMMIT|END|ABORT|ROLLBACK|PREPARE\s+TRANSACTION|RESET)\b", re.IGNORECASE)
 """Statements that undo SET LOCAL."""
 
 
 def require_one_transaction(text: str) -> None:
     """Raise DscheckError if a statement in `text` would run after SET LOCAL has been undone."""
-    statements = [part.strip() for part in _QUOTED.sub(" ", text).split(";") if part.strip()]
+    statements = [part.strip() for part in POSTGRES_QUOTED.sub(" ", text).split(";") if part.strip()]
     for statement in statements[:-1]:
         if found := _RESETS.match(statement):
             raise DscheckError(

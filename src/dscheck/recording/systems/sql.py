@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from abc import abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
@@ -10,6 +11,7 @@ from typing import Any, ClassVar, Final, Self
 
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.redaction import redact
+from dscheck.recording.systems.placeholders import POSTGRES_QUOTED, to_format_style
 from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.system import NoEffect, Session, System
 
@@ -24,6 +26,8 @@ class Database(System):
     usual = "append"
     mark: ClassVar[str] = "%s"
     """What stands for a value in a statement."""
+    quoted: ClassVar[re.Pattern[str]] = POSTGRES_QUOTED
+    """Matches the strings, quoted names and comments of its dialect."""
     skipping = "FOR UPDATE SKIP LOCKED"
     """How to pass over rows that others have locked; empty once it is known that this cannot be done."""
     shares_tables: ClassVar[bool] = False
@@ -49,6 +53,12 @@ class Database(System):
     @abstractmethod
     def connect(self) -> Any:
         """A new connection, on which every statement is by itself unless a transaction was begun."""
+
+    def with_marks(self, statement: str) -> str:
+        """Return a statement with the driver's placeholders in place of `?`."""
+        if self.mark == "%s":
+            return to_format_style(statement, self.quoted)
+        return statement.replace("?", self.mark)
 
     def is_refused(self, error: BaseException) -> bool:
         """Whether an answer to COMMIT says that nothing was committed; where in doubt it does not."""
@@ -124,8 +134,8 @@ class SqlSession(Session):
         if self._connection is None:
             self._connection = self._connect()
             self._cursor = self._connection.cursor()  # one for all: to DuckDB each is a connection of its own
-        given = (values,) if values else ()  # without values a % is a %
-        self._cursor.execute(statement.replace("?", self.database.mark), *given)
+        given = (self.database.with_marks(statement), values) if values else (statement,)
+        self._cursor.execute(*given)
         return list(self._cursor.fetchall()) if self._cursor.description else []
 
     def begin(self) -> None:

@@ -1,0 +1,35 @@
+"""Translation of `?` placeholders for drivers that take `%s`, and so give every per cent sign a meaning."""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from itertools import pairwise
+from typing import Final
+
+POSTGRES_QUOTED: Final = re.compile(
+    r"""\b[eE]'(?:[^'\\]|\\.|'')*+'?|'[^']*+'?|"[^"]*+"?|--[^\n]*+|/\*.*?(?:\*/|\Z)"""
+    r"|(?<![\w$])(\$(?:[^\W\d]\w*+)?\$).*?(?:\1|\Z)",
+    re.DOTALL,
+)
+"""Strings, quoted names and comments."""
+MARIADB_QUOTED: Final = re.compile(
+    r"""'(?:[^'\\]|\\.)*+'?|"(?:[^"\\]|\\.)*+"?|`[^`]*+`?|(?:--(?=\s)|#)[^\n]*+|/\*.*?(?:\*/|\Z)""",
+    re.DOTALL,
+)
+"""The same where a backslash escapes a quote."""
+
+
+@lru_cache(maxsize=256)
+def to_format_style(statement: str, quoted: re.Pattern[str]) -> str:
+    """Replace each `?` outside quotes and comments by `%s`, and escape per cent signs.
+
+    The driver's own style keeps working: `%%` is one per cent sign, and without any `?`, `%s` is a value.
+    """
+    edges = [0, *(edge for found in quoted.finditer(statement) for edge in found.span()), len(statement)]
+    parts = [statement[start:end] for start, end in pairwise(edges)]
+    has_marks = any("?" in code for code in parts[::2])
+    in_code = "%%?" if has_marks else r"%%|%(?![sbt]\b)"
+    parts[::2] = [re.sub(in_code, "%%", code).replace("?", "%s") for code in parts[::2]]
+    parts[1::2] = [re.sub("%%?", "%%", text) for text in parts[1::2]]
+    return "".join(parts)
