@@ -31,6 +31,10 @@ return redis.call('XDEL', KEYS[1], ARGV[2])
 """
 """Acknowledges a job and removes it, if nobody else has meanwhile."""
 _LOG: Final = "log"
+_SEND: Final = """
+return redis.call('XADD', KEYS[1], string.format('0-%d', redis.call('XLEN', KEYS[1]) + 1), 'value', ARGV[1])
+"""
+"""Appends a record at the next offset; `XADD 0-*` does the same, but only since Redis 7."""
 
 
 class Redis(System):
@@ -297,7 +301,7 @@ class RedisSession(Consumer):
             raise NoEffect("somebody else was faster")
 
     def send(self, value: int) -> int:
-        return int(self.run("XADD", _LOG, "0-*", "value", value).removeprefix("0-"))
+        return int(self.run("EVAL", _SEND, 1, _LOG, value).removeprefix("0-"))
 
     def poll(self, after: int) -> list[tuple[int, int]]:
         found = self._ask(self._system.level, "XRANGE", _LOG, f"(0-{after}", "+", "COUNT", 20)
