@@ -203,8 +203,23 @@ class NatsSession(Consumer):
         self._put(f"element.{element}", element)
 
     def elements(self) -> list[int]:
-        told = self.run(f"$JS.API.STREAM.INFO.{_STREAM}", {"subjects_filter": "element.*"})
-        return [int(subject.removeprefix("element.")) for subject in told["state"].get("subjects", {})]
+        """Read all pages.  The set only grows, so pages with the same total are one snapshot."""
+        subjects, total = self._page(0)
+        while len(subjects) < total:
+            more, now = self._page(len(subjects))
+            if now != total:
+                raise NoEffect("the set changed between two pages of the reply")
+            if not more - subjects:
+                raise ValueError(f"NATS lists only {len(subjects):,} of {total:,} elements")
+            subjects |= more
+        return [int(subject.removeprefix("element.")) for subject in sorted(subjects)]
+
+    def _page(self, offset: int) -> tuple[set[str], int]:
+        """Return one page of the elements' subjects, and their total number."""
+        reply = self.run(f"$JS.API.STREAM.INFO.{_STREAM}", {"subjects_filter": "element.*", "offset": offset})
+        if "error" in reply:
+            raise ValueError(f"NATS answers {reply['error']}")
+        return set(reply["state"].get("subjects", ())), reply.get("total", 0)
 
     def prepare(self) -> None:
         """Let workers share the queue."""
