@@ -19,6 +19,7 @@ from dscheck.histories.recorder import Recorder, SharedRecorder
 from dscheck.recording.clients import Processes, Threads
 from dscheck.recording.faults import FAILOVER, POWER, SLOW, happen, network_for, require_servers
 from dscheck.recording.processes import wait_until
+from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.schema import SchemaLeftError
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import name_of
@@ -166,26 +167,31 @@ class Run:
                 self.workload.act(client)
                 client.progress.done += 1
             except refusals as error:
-                client.progress.refusal = str(error)
-                if not isinstance(error, NoEffect):
-                    client.session.close()
+                _recover(client, error)
                 if not client.session.is_open:
                     pause = max(pause, _PAUSE)
 
     def _finish(self, client: Client) -> None:
         """Look at what is left, as soon as that can be done; otherwise it stays unknown."""
+        refusals: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
 
         def has_finished() -> bool:
             try:
                 self.workload.finish(client)
-            except NoEffect:
-                return False
-            except client.session.errors:
-                client.session.close()
+            except refusals as error:
+                _recover(client, error)
                 return False
             return True
 
         wait_until(has_finished, _HEALS)
+
+
+def _recover(client: Client, error: BaseException) -> None:
+    """Prepare a client for its next call after an error.  Raises DscheckError if no retry can succeed."""
+    raise_if_invalid(error)
+    client.progress.refusal = str(error)
+    if not isinstance(error, NoEffect):
+        client.session.close()
 
 
 @contextmanager
@@ -223,11 +229,13 @@ def _kept_if_complete(folder: Path, report: Callable[[str], None]) -> Iterator[N
 @contextmanager
 def _explained(session: Session, folder: Path, told: Callable[[str], None]) -> Iterator[None]:
     """What goes wrong in a run, as its user needs to know it."""
+    refusals: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
     try:
         yield
     except OSError as error:
         raise DscheckError(f"cannot write to {folder}: {error.strerror or error}") from error
-    except session.errors as error:
+    except refusals as error:
+        raise_if_invalid(error)
         raise DscheckError(f"the tables cannot be made: {error}") from error
     except KeyboardInterrupt:
         if (folder / HISTORY).exists():

@@ -29,5 +29,9 @@ class DuckDB(Database):
     def is_refused(self, error: BaseException) -> bool:
         return isinstance(error, self.module.TransactionException)
 
+    def is_conflict(self, error: BaseException) -> bool:
+        """DuckDB has no error codes, and a failure to write its log is a TransactionException too."""
+        return self.is_refused(error) and "conflict" in str(error).lower()
+
     def stop(self) -> None:
         self._database.close()

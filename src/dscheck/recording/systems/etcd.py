@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64decode, b64encode
 from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException
@@ -11,10 +12,13 @@ from typing import Any, ClassVar, Final
 
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, free_port, program
+from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System, connected
 
 _SET: Final = "element "
 """What the keys of the set's elements begin with."""
+_INVALID: Final = re.compile(rb'"code": ?(3|12)\b|^Not Found|"message": ?"Not Found"')
+"""In an error reply: gRPC's INVALID_ARGUMENT or UNIMPLEMENTED, or an unknown path."""
 _MISSING: Final = {"target": "VERSION"}
 """True of a key that is not there: its version is 0."""
 
@@ -97,7 +101,8 @@ class EtcdSession(Session):
         answer = connection.getresponse()
         told = answer.read()
         if answer.status != 200:
-            raise OSError(f"etcd answers {answer.status} {told.decode(errors='replace').strip()}")
+            error = OSError(f"etcd answers {answer.status} {told.decode(errors='replace').strip()}")
+            raise mark_invalid(error, statement, *values) if _INVALID.search(told) else error
         found: dict[str, Any] = json.loads(told)
         return found
 

@@ -13,6 +13,15 @@ from dscheck.recording.systems.urls import mariadb_login, split
 
 _REFUSED: Final = frozenset({1213, 1205, 1020})
 """Deadlock, a lock that did not come, a record that has changed: nothing is committed."""
+_INVALID: Final = frozenset(
+    {
+        *(1049, 1051, 1052, 1054, 1066, 1072, 1109, 1176, 1193, 1305, 1630),  # unknown or ambiguous names
+        *(1110, 1136, 1222, 1241, 1318, 1364, 1582, 4078),  # wrong columns, operands or arguments
+        *(1093, 1096, 1111, 1221, 1235, 1248),  # constructs that are not allowed there
+        *(1044, 1142, 1143, 1227, 1370),  # missing privileges
+    }
+)
+"""Errors in a statement that PyMySQL does not raise as ProgrammingError."""
 _PATIENCE: Final = 5
 """Seconds for which we wait for a server that may not be there."""
 _SNAPSHOT: Final = "snapshot-isolation"
@@ -126,6 +135,9 @@ class MariaDB(Database):
     def version(self) -> str:
         [[version]] = self.once("SELECT version()")
         return f"MariaDB {version.partition('-')[0]}"
+
+    def is_invalid(self, error: BaseException) -> bool:
+        return super().is_invalid(error) or (bool(error.args) and error.args[0] in _INVALID)
 
     def is_refused(self, error: BaseException) -> bool:
         return bool(error.args) and error.args[0] in _REFUSED

@@ -8,6 +8,7 @@ from typing import Any, ClassVar
 
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, free_port, program
+from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.sql import CONNECTIONS
 from dscheck.recording.systems.system import NoEffect, Session, System, connected
 
@@ -70,7 +71,8 @@ class MemcachedSession(Session):
             words.append(self._line())
             self._line()
         elif "ERROR" in words[0]:
-            raise ValueError(f"memcached answers {' '.join(words)}")
+            error = ValueError(f"memcached answers {' '.join(words)}")
+            raise error if words[0] == "SERVER_ERROR" else mark_invalid(error, statement)
         return words
 
     def _line(self) -> str:

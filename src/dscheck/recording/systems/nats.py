@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Final
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, free_port, program
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.system import NoEffect, System, connected
 
 _STREAM: Final = "dscheck"
@@ -21,6 +22,8 @@ _PATIENCE: Final = 2_000_000_000
 """Nanoseconds after which somebody else gets a job that was not acknowledged."""
 _BATCH: Final = 20
 """Records that are read of the log at once."""
+_INVALID: Final = re.compile("Unknown Protocol Operation|Invalid (Publish )?Subject|Maximum (Payload|Control)")
+"""Error replies to a malformed message."""
 _NOT_FOUND: Final = 10037
 _WRONG_SEQUENCE: Final = 10071
 
@@ -135,7 +138,12 @@ class NatsSession(Consumer):
         wait = f"SUB {inbox} {self._asked}\r\nUNSUB {self._asked} 1\r\n"
         sizes = f"{len(head)} {len(head) + len(body)}"
         self._socket.sendall(f"{wait}HPUB {statement} {inbox} {sizes}\r\n".encode() + head + body + b"\r\n")
-        return self._answer()
+        try:
+            return self._answer()
+        except OSError as error:
+            if _INVALID.search(str(error)):
+                mark_invalid(error, statement, *values)
+            raise
 
     def _answer(self) -> Any:
         while True:

@@ -18,6 +18,12 @@ from dscheck.recording.systems.urls import invalid, split
 _PROGRAMS: Final = ("usr/lib/postgresql/*/bin", "usr/pgsql-*/bin")
 _REFUSED: Final = frozenset({"40001", "40P01", "23505", "25P02"})
 """Serialization failure, deadlock, a key that is there, a transaction that had failed."""
+_CONFLICTS: Final = frozenset({"40001", "40P01", "55P03"})
+"""Serialization failure, deadlock, lock timeout."""
+_INVALID: Final = ("42", "3F", "0A")
+"""The SQLSTATE classes of syntax errors and access rule violations, unknown schemas, unsupported features."""
+_DUPLICATES: Final = frozenset({"42P06", "42P07", "42701", "42710"})
+"""Of class 42, those for an object that exists: another client may have been faster."""
 _CURRENT: Final = "SELECT pg_catalog.current_schema()"
 
 
@@ -132,6 +138,14 @@ class Postgres(Database):
 
     def is_refused(self, error: BaseException) -> bool:
         return getattr(error, "sqlstate", None) in _REFUSED
+
+    def is_invalid(self, error: BaseException) -> bool:
+        if (state := getattr(error, "sqlstate", None)) is None:  # raised by the driver
+            return super().is_invalid(error)
+        return state.startswith(_INVALID) and state not in _DUPLICATES
+
+    def is_conflict(self, error: BaseException) -> bool:
+        return getattr(error, "sqlstate", None) in _CONFLICTS
 
     def is_rolled_back(self, cursor: Any) -> bool:
         """COMMIT of a transaction that had failed is no error to PostgreSQL."""

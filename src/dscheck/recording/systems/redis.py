@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from contextlib import closing, suppress
 from functools import partial
@@ -11,6 +12,7 @@ from dscheck.checker.errors import DscheckError
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, free_port, program
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.system import NoEffect, System, connected
 
 _SET: Final = "elements"
@@ -21,6 +23,12 @@ return 1
 """
 """Puts a value there if the old one is still there."""
 _FREE: Final = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])"
+_INVALID: Final = re.compile(
+    r"^(WRONGTYPE|NOAUTH|NOPERM)|unknown (redis |sub)?command|wrong number of arg|syntax error"
+    r"|error compiling script|value is not an? |invalid (stream id|expire time)",
+    re.IGNORECASE,
+)
+"""Error replies to a malformed command: Redis has no codes for most of them."""
 _JOBS: Final = "jobs"
 _WORKERS: Final = "workers"
 _PATIENCE: Final = 1000
@@ -245,8 +253,10 @@ class RedisSession(Consumer):
             self._lines[where] = connect(self._node)
         try:
             return self._lines[where].ask(*words)
-        except NoEffect:  # there may be another primary now
+        except NoEffect as error:  # there may be another primary now
             self.close()
+            if _INVALID.search(str(error)):
+                mark_invalid(error, *words)
             raise
 
     def close(self) -> None:

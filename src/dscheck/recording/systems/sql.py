@@ -11,6 +11,7 @@ from typing import Any, ClassVar, Final, Self
 
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.redaction import redact
+from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.placeholders import POSTGRES_QUOTED, to_format_style
 from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.system import NoEffect, Session, System
@@ -63,6 +64,14 @@ class Database(System):
     def is_refused(self, error: BaseException) -> bool:
         """Whether an answer to COMMIT says that nothing was committed; where in doubt it does not."""
         return False
+
+    def is_invalid(self, error: BaseException) -> bool:
+        """Return whether an error is about the statement itself: its syntax, names, types or permissions."""
+        return isinstance(error, getattr(self.module, "ProgrammingError", ()))
+
+    def is_conflict(self, error: BaseException) -> bool:
+        """Return whether an error is the database's refusal of a conflict between transactions."""
+        return self.is_refused(error)
 
     def is_rolled_back(self, cursor: Any) -> bool:
         """Whether COMMIT was answered as if it had worked, though nothing was committed."""
@@ -135,7 +144,12 @@ class SqlSession(Session):
             self._connection = self._connect()
             self._cursor = self._connection.cursor()  # one for all: to DuckDB each is a connection of its own
         given = (self.database.with_marks(statement), values) if values else (statement,)
-        self._cursor.execute(*given)
+        try:
+            self._cursor.execute(*given)
+        except self.database.module.Error as error:
+            if self.database.is_invalid(error):
+                mark_invalid(error, statement)
+            raise
         return list(self._cursor.fetchall()) if self._cursor.description else []
 
     def begin(self) -> None:

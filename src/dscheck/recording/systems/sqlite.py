@@ -45,6 +45,10 @@ class Sqlite(Database):
     def version(self) -> str:
         return f"SQLite {sqlite3.sqlite_version}"
 
+    def is_invalid(self, error: BaseException) -> bool:
+        """SQLite has one generic code for all errors in a statement."""
+        return super().is_invalid(error) or getattr(error, "sqlite_errorcode", None) == sqlite3.SQLITE_ERROR
+
     def is_refused(self, error: BaseException) -> bool:
         """One that finds the file locked is still under way, and then rolled back."""
         return isinstance(error, sqlite3.OperationalError) and "locked" in str(error)

@@ -9,6 +9,7 @@ from typing import Any, ClassVar, Final
 
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, free_port, java, program
+from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System, connected
 
 _JARS: Final = "usr/share/java"
@@ -84,6 +85,8 @@ _ANYBODY: Final = (1, 31, "world", "anyone")
 _VERSION: Final = 32
 """Where the version of a value stands behind it."""
 _MISSING, _CHANGED, _THERE = -101, -103, -110
+_INVALID: Final = (-5, -6, -8)
+"""Marshalling error, unimplemented, bad arguments."""
 
 
 class Refused(NoEffect):
@@ -133,7 +136,8 @@ class ZooKeeperSession(Session):
         if code in (_MISSING, _CHANGED, _THERE):
             raise Refused(code)
         if code:  # such as a connection to the leader that was lost
-            raise OSError(f"ZooKeeper answers {code}")
+            error = OSError(f"ZooKeeper answers {code}")
+            raise mark_invalid(error, statement, *values) if code in _INVALID else error
         return told[16:]
 
     def _ask(self, asked: bytes) -> bytes:

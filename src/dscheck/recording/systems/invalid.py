@@ -1,0 +1,32 @@
+"""Errors that no retry can fix: bad syntax, unknown tables or commands, wrong arguments.
+
+A session marks such an error and raises it unchanged, so that a workload can still catch it by its usual
+type.  If it leaves the workload, the run ends.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from dscheck.checker.errors import DscheckError
+
+_MARK: Final = "dscheck_invalid_request"
+_LONGEST: Final = 500
+"""Characters of a request that a message shows."""
+
+
+def mark_invalid(error: Exception, *request: object) -> Exception:
+    """Mark `error` as the system's rejection of a malformed request, and return it."""
+    setattr(error, _MARK, " ".join(" ".join(map(str, request)).split()))
+    return error
+
+
+def raise_if_invalid(error: BaseException) -> None:
+    """Raise DscheckError with the request and the system's message if `error` or its cause is marked."""
+    cause: BaseException | None = error
+    while cause is not None:
+        if (request := getattr(cause, _MARK, None)) is not None:
+            shown = request if len(request) <= _LONGEST else f"{request[:_LONGEST]} ..."
+            message = str(cause).strip().partition("\n")[0]
+            raise DscheckError(f"the system rejects `{shown}`: {message}") from None
+        cause = cause.__cause__
