@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from dscheck.checker.account import Account
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.importing import blaming
 from dscheck.checker.line import Line
 from dscheck.checker.stored import RUN
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option
+from dscheck.cli.options import allow_vacuous
 from dscheck.cli.options import seconds as duration
 from dscheck.cli.outputs import as_json
 from dscheck.cli.writing import write_text
@@ -92,6 +94,7 @@ _OPTIONS: Final = (
     _load("--seed", type=int, default=0, help="Of what clients choose to do."),
     _leaves("--into", type=click.Path(path_type=Path), help="The folder.  [default: a new one here]"),
     _leaves("--verify", is_flag=True, help="Judge the history, and write a page with it."),
+    allow_vacuous("What becomes of it"),
 )
 
 
@@ -123,6 +126,7 @@ def record(
     seed: int,
     into: Path | None,
     verify: bool,
+    allow_vacuous: bool,
 ) -> None:
     """Put a real SYSTEM under load, and write down what its clients are told.
 
@@ -144,6 +148,7 @@ def record(
         seed=seed,
         faults=faults,
         nodes=nodes or 0,
+        allow_vacuous=allow_vacuous,
     )
     with blaming(file_of(target)), blaming(file_of(name)):
         history = run.record(
@@ -152,16 +157,25 @@ def record(
             numbered=into is None,
         )
     show([Line("note", f"recorded: {history}")], err=True)
-    if not verify:
-        return
-    level = RUN.read(history.with_name("run.json"), {"level": str}, "record again")["level"]
-    result = _judged(history.parent, run.workload.asks, system.known_as.get(level, f"{system.name}:{level}"))
+    fields = {"level": str, "account": dict, "last_error": str}
+    about = RUN.read(history.with_name("run.json"), fields, "record again")
+    if not verify:  # otherwise the account is part of the result
+        show(Account.from_json(about["account"]).lines(), err=True)
+    if about["last_error"]:
+        show([Line("note", f"  last error: {about['last_error']}")], err=True)
+    if verify:
+        offered = system.known_as.get(about["level"], f"{system.name}:{about['level']}")
+        ctx.exit(_report(history, _judged(history.parent, run.workload.asks, offered)))
+
+
+def _report(history: Path, result: Verification) -> int:
+    """Print a result and write it beside the history; return its exit code."""
     write_text(history.with_name("verdict.json"), as_json(result))
     page = history.with_name("page.html")
     write_text(page, result.to_html())
     show(result.lines())
     show([Line("note", f"drawn: {page}")], err=True)
-    ctx.exit(result.exit_code)
+    return result.exit_code
 
 
 def _judged(folder: Path, asked: str, offered: str) -> Verification:

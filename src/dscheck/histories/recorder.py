@@ -232,6 +232,11 @@ class Transaction(Call):
         super().__init__(recorder, "txn", None, None, process)
         self._did: list[tuple[Any, ...]] = []
 
+    @property
+    def kinds(self) -> set[str]:
+        """The kinds of its steps so far, such as "r" and "append"."""
+        return {step[0] for step in self._did}
+
     def read(self, key: Any, value: Any) -> None:
         """It found this value, None for nothing."""
         self._did.append(("r", key, value))

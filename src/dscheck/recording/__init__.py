@@ -10,6 +10,8 @@
 # disks       where their data lies, if that is slow or can lose power
 # faults      what happens to servers and networks
 # clients     the threads, and processes, in which a workload is done
+# attempts    which kinds of operations have succeeded so far
+# accounting  the account of a run, kept in the header of its history
 # run         a system, a workload and faults together: a folder with all that happened
 # matrix/     Hermitage's schedules, played step by step: which anomalies a level permits
 #

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 import signal
 import struct
 import subprocess
@@ -44,6 +45,12 @@ def slow(processes: Sequence[int], log: Path) -> Iterator[None]:
         yield
     finally:
         tracer.stop(signal.SIGTERM)
+
+
+def delayed_syncs(log: Path) -> int:
+    """Return the number of syncs that `slow` has delayed, according to its log."""
+    calls = "|".join(_SYNCS.split(",")).encode()
+    return len(re.findall(rb"\b(?:%s)\(" % calls, log.read_bytes())) if log.exists() else 0
 
 
 def require_slow() -> None:

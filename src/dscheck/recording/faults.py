@@ -12,7 +12,7 @@ from typing import Any, Final
 from dscheck.checker.errors import DscheckError
 from dscheck.histories.recorder import Recorder
 from dscheck.recording.clocks import Clock
-from dscheck.recording.disks import require_slow, slow
+from dscheck.recording.disks import delayed_syncs, require_slow, slow
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import Namespaces
 from dscheck.recording.network.proxies import Proxies
@@ -22,6 +22,7 @@ POWER: Final = "power"
 """What happens to all nodes, as they have one disk."""
 SLOW: Final = "slow-disk"
 FAILOVER: Final = "failover"
+_SLOW_LOG: Final = "slow-disk.log"
 _LASTS: Final = 0.5
 """Seconds for which a lone server is away; several choose another leader meanwhile."""
 _AHEAD: Final = 60
@@ -72,7 +73,7 @@ def _ahead(system: System, nodes: Sequence[int]) -> Iterator[None]:
 def _slowed(system: System, nodes: Sequence[int]) -> AbstractContextManager[None]:
     """Servers wait long for their disks."""
     processes = [process for node in nodes for process in system.servers[node].processes]
-    return slow(processes, system.folder / "slow-disk.log")
+    return slow(processes, system.folder / _SLOW_LOG)
 
 
 @contextmanager
@@ -191,12 +192,16 @@ def shape_of(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
     return {"cut": [(nodes[one], nodes[other]) for one, other in places if apart(one, other, len(nodes))]}
 
 
-def happen(fault: str, system: System, recorder: Recorder, dice: Random) -> None:
-    """Let a fault happen.  Raises DscheckError if the system does not get over the one before it."""
+def happen(fault: str, system: System, recorder: Recorder, dice: Random) -> bool:
+    """Inject a fault, and return whether it struck: it reached traffic, a sync or a running server.
+
+    Raises DscheckError if the system does not recover from the one before it.
+    """
     leader = _leader_of(system, fault)
     others = [node for node in range(len(system.servers)) if node != leader]
     nodes = [leader, *dice.sample(others, len(others))]
     state: AbstractContextManager[None]
+    hit = nodes
     if fault == FAILOVER:
         about = f"from node {leader + 1} to node {nodes[1] + 1}"
         state = _replaced(system, nodes)
@@ -211,8 +216,31 @@ def happen(fault: str, system: System, recorder: Recorder, dice: Random) -> None
         hit = {"": [dice.choice(nodes)], "leader": [leader], "all": nodes}[whom]
         about = f"node {', '.join(str(node + 1) for node in sorted(hit))}"
         state = _OF_SERVERS[what](system, hit)
+    servers = (system.servers[node] for node in hit)
+    is_reached = any(one.processes and (one.has_clock or not fault.startswith("clock")) for one in servers)
+    before = _effects(fault, system)
     with recorder.fault(fault, about), state:
         sleep(_LASTS if len(nodes) == 1 else system.election)
+    return is_reached if before is None else _effects(fault, system) != before
+
+
+def _effects(fault: str, system: System) -> int | None:
+    """Return the number of packets or syncs affected so far; None for a fault that acts on servers."""
+    if fault.startswith(SLOW):
+        return delayed_syncs(system.folder / _SLOW_LOG)
+    return system.network.affected if fault in _OF_NETWORK and fault != FAILOVER else None
+
+
+def remedy_for(fault: str) -> str:
+    """Return advice for a fault that never struck."""
+    if fault.startswith(SLOW):
+        return "the server did not sync meanwhile: record for longer, or make it sync"
+    if fault in _OF_NETWORK:
+        return (
+            "no traffic was affected: record for longer or at a higher rate; in a system of your own, "
+            "connect with `connected(host, address, port)` and start each `Server` with its `host`"
+        )
+    return "start each node as a `Server` with its `host`, and keep it in `self.servers`"
 
 
 def _leader_of(system: System, fault: str) -> int:

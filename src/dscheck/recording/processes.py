@@ -118,6 +118,11 @@ class Server:
             raise DscheckError(f"{Path(self._command[0]).name} {why}: {reason(told)}")
 
     @property
+    def has_clock(self) -> bool:
+        """Whether it takes the time from a clock that a fault can move."""
+        return self._host.clock is not None
+
+    @property
     def _has_ended(self) -> bool:
         return self._supervisor is None or self._supervisor.poll() is not None
 

@@ -64,7 +64,7 @@ class FaultyNetwork(Network):
                 fcntl.lockf(self._turn, fcntl.LOCK_UN)
 
     def shape(self, **faults: Any) -> None:
-        self.ask(faults)
+        self.affected = int(self.ask(faults))
 
     def close(self) -> None:
         self._process.kill()

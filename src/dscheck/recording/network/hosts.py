@@ -47,6 +47,8 @@ class Network:
 
     about: str = ""
     """What a user needs to know of it."""
+    affected: int = 0
+    """The number of packets or messages that faults had lost, held up or torn by the last `shape`."""
 
     def __init__(self, size: int = 1) -> None:
         self.hosts: Sequence[Host] = [Host() for _ in range(size)]

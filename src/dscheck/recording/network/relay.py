@@ -5,7 +5,7 @@ It runs as a process of its own, which is why it needs nothing of dscheck.  Each
     {"source": 0, "target": 1, "port": 80}  asks for a proxy from a host to a port of another one, and is told
                                             its port; if the source is null, who comes is looked up
     {"process": 17, "host": 0}              says where a process is, with those that it starts; no answer
-    {"cut": [[0, 1]], "late": 0.1}          is for faults, as `switch` has them
+    {"cut": [[0, 1]], "late": 0.1}          is for faults, and is answered, as in `switch`
 
 It ends when nobody can write to it any more.
 """
@@ -47,6 +47,7 @@ class Relay:
         self._connections = set[asyncio.Task[None] | None]()
         """Those that are carried: the event loop forgets tasks that nobody else knows."""
         self._changed = asyncio.Event()
+        self._affected = 0
         self.shape({})
 
     def shape(self, told: dict[str, Any]) -> None:
@@ -70,7 +71,7 @@ class Relay:
                     print(await self._open(source, target, port), flush=True)
                 case faults:
                     self.shape(faults)
-                    print(flush=True)
+                    print(self._affected, flush=True)
 
     async def _open(self, source: int | None, target: int, port: int) -> int:
         """Make a proxy; its port."""
@@ -100,6 +101,7 @@ class Relay:
         """Carry what two say to each other, until both have hung up, or one is torn away."""
         back = there[::-1]
         while {there, back} & self._cut:
+            self._affected += 1
             await self._changed.wait()
         writers = [writer]
         try:
@@ -132,12 +134,15 @@ class Relay:
     async def _is_under_way(self, way: Way, since: float) -> None:
         """Take as long as the faults want."""
         if random() < self._torn:
+            self._affected += 1
             raise ConnectionResetError
         late, again = self._delay, _AGAIN
         while random() < self._lost:
             late, again = late + again, 2 * again
+        self._affected += late > 0
         await asyncio.sleep(since + late - asyncio.get_running_loop().time())
         while way in self._cut:
+            self._affected += 1
             await self._changed.wait()
 
 

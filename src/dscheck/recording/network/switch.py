@@ -3,8 +3,8 @@
 It runs as a process of its own, which is why it needs nothing of dscheck: no client's work holds a packet up.
 Its arguments are the open TUN devices of hosts 0, 1 and so on, which end with it.  Each line that it reads is
 JSON that says from now on which pairs are `cut`, which part of all packets is `lost`, comes `twice` or has
-`torn` its connection, and by how many seconds the rest comes `late`; each is answered with an empty line.  It
-ends when nobody can write to it any more.
+`torn` its connection, and by how many seconds the rest comes `late`; each is answered with the number of
+packets that faults have affected so far.  It ends when nobody can write to it any more.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ class Switch:
         self._devices = dict(enumerate(devices))
         self._hosts = {device: host for host, device in self._devices.items()}
         self._late: list[tuple[float, int, bytes]] = []
+        self._affected = 0
         self.shape({})
 
     def shape(self, told: dict[str, Any]) -> None:
@@ -56,7 +57,7 @@ class Switch:
                     self._carry(ready)
                 elif told := os.read(ready, _LONGEST):
                     self.shape(json.loads(told.splitlines()[-1]))
-                    print(flush=True)
+                    print(self._affected, flush=True)
                 else:
                     return
             while self._late and self._late[0][0] <= monotonic():
@@ -72,17 +73,21 @@ class Switch:
             except BlockingIOError:
                 return
             target = packet[_HOST] - 1 if packet[0] >> 4 == 4 else -1
-            if target not in self._devices or (source, target) in self._cut:
+            if target not in self._devices:
                 continue
-            if self._lost and random() < self._lost:
+            if (source, target) in self._cut or (self._lost and random() < self._lost):
+                self._affected += 1
                 continue
             if self._torn and random() < self._torn and (ends := endings(packet)):
+                self._affected += 1
                 for host, end in zip((target, source), ends, strict=True):
                     self._deliver(host, end)
                 continue
             if self._twice and random() < self._twice:
+                self._affected += 1
                 self._deliver(target, packet)
             if self._delay:
+                self._affected += 1
                 heappush(self._late, (monotonic() + self._delay, target, packet))
             else:
                 self._deliver(target, packet)

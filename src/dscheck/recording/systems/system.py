@@ -30,7 +30,10 @@ class NoEffect(Exception):  # noqa: N818 - it is no error: systems refuse things
 
 
 def connected(host: Host, address: str, port: int) -> socket.socket:
-    """A connection from a host, on which nothing takes long.  Raises NoEffect where nobody is there."""
+    """Open a connection from a host that network faults can reach, with a timeout of `PATIENCE`.
+
+    Raises NoEffect if that fails.
+    """
     try:
         made = host.connect(address, port, PATIENCE)
     except OSError as error:

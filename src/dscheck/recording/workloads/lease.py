@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from time import monotonic, sleep
 from typing import ClassVar, Final
 
+from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.workload import Client, Workload, error_text
 
 _LASTS: Final = 10.0
 """Seconds for which it is lent."""
 _WORK: Final = 0.02
 """Seconds for which a client needs it, at most."""
+_GIVE_BACK: Final = "release on the server"
+"""Counted apart, because the history shows every release as ok."""
 
 
 class Lease(Workload):
@@ -31,8 +33,13 @@ class Lease(Workload):
             if not client.session.lend(key, name, _LASTS) or monotonic() > begun + _LASTS / 2:
                 raise NoEffect("somebody else has it, or will soon")
         sleep(client.dice.uniform(0, _WORK))
-        with client.call("release", key=key), suppress(NoEffect):
+        refusals: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
+        with client.call("release", key=key):
             try:
                 client.session.give_back(key, name)
-            except client.session.errors:
-                client.session.close()
+                client.progress.attempts.succeeded([_GIVE_BACK])
+            except refusals as error:
+                raise_if_invalid(error)
+                client.progress.attempts.failed([_GIVE_BACK], error_text(error))
+                if not isinstance(error, NoEffect):
+                    client.session.close()

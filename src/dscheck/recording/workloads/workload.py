@@ -5,13 +5,15 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from ctypes import Structure, c_int64, c_wchar, sizeof
+from ctypes import Structure, c_double, c_int64, c_wchar, sizeof
 from dataclasses import dataclass, field
 from mmap import mmap
 from random import Random
+from time import monotonic
 from typing import Any, ClassVar, Final, TypeVar, cast
 
 from dscheck.histories.recorder import Call, Recorder, Transaction
+from dscheck.recording.attempts import Attempts
 from dscheck.recording.systems.system import Session
 
 _ROWS: Final = 4_000
@@ -20,6 +22,7 @@ _LETTERS: Final = 500
 """So much is kept of a refusal."""
 _READS: Final = ("read", "poll", "zrange")
 """Operations that change nothing."""
+_STEPS: Final = {"r": "read", "w": "write"}
 _Plain = TypeVar("_Plain", bound=c_int64 | Structure)
 
 
@@ -31,9 +34,28 @@ def shared(kind: type[_Plain]) -> _Plain:
 class Progress(Structure):
     """What all clients have done together; it can be `shared`."""
 
-    _fields_ = (("done", c_int64), ("_refusal", c_wchar * _LETTERS))
+    _fields_ = (
+        ("done", c_int64),
+        ("_refusal", c_wchar * _LETTERS),
+        ("attempts", Attempts),
+        ("overtime_ends", c_double),
+    )
     done: int
     """About how often something was done; nobody waits to count exactly."""
+    attempts: Attempts
+    overtime_ends: float
+    """The `monotonic` time until which clients go on after the run while something has never succeeded."""
+
+    @property
+    def is_overtime(self) -> bool:
+        """Whether clients go on although the time is over: in a short run, a few conflicts prove nothing."""
+        return monotonic() < self.overtime_ends and bool(self.attempts.never_succeeded())
+
+    @property
+    def last_error(self) -> str:
+        """The last error of any client; empty if there was none."""
+        error: str = self._refusal
+        return error
 
     @property
     def refusal(self) -> str:
@@ -66,15 +88,49 @@ class Client:
     def transaction(self, *, only_reads: bool = False) -> Iterator[Transaction]:
         """A transaction of the database, which is recorded; one that `only_reads` may go to a replica."""
         within = self.session.reading if only_reads else self.session.transaction
-        with self.recorder.transaction() as told, within():
-            yield told
+        told = self.recorder.transaction()
+        try:
+            with told, within():
+                yield told
+        except Exception as error:
+            self.progress.attempts.failed(_kinds(told, only_reads), error_text(error))
+            raise
+        self._note(_kinds(told, only_reads), told)
 
     @contextmanager
     def call(self, function: str, argument: Any = None, *, key: Any = None) -> Iterator[Call]:
         """One operation, which is a transaction to the database; what it gave is to be its `result`."""
         within = self.session.reading if function in _READS else self.session.transaction
-        with self.recorder.call(function, argument, key=key) as call, within():
-            yield call
+        try:
+            with self.recorder.call(function, argument, key=key) as call, within():
+                yield call
+        except Exception as error:
+            self.progress.attempts.failed([str(function)], error_text(error))
+            raise
+        self._note([str(function)], call)
+
+    def _note(self, kinds: list[str], call: Call) -> None:
+        """Note the outcome of a call that raised nothing: the workload may have set it."""
+        if call.outcome == "ok":
+            self.progress.attempts.succeeded(kinds)
+        else:
+            self.progress.attempts.failed(kinds, "")
+
+
+def _kinds(transaction: Transaction, only_reads: bool) -> list[str]:
+    """Return the kinds that a transaction counts as; one that failed may not have got as far as its write."""
+    steps = transaction.kinds
+    kinds = [f"{_STEPS.get(step, step)} in a transaction" for step in steps]
+    if only_reads:
+        kinds.append("read-only transaction")
+    elif transaction.outcome != "ok" or steps - {"r"}:
+        kinds.append("writing transaction")
+    return kinds
+
+
+def error_text(error: BaseException) -> str:
+    """Return the first line of an error's message, or else the name of its type."""
+    return str(error).strip().partition("\n")[0] or type(error).__name__
 
 
 class Workload(ABC):
