@@ -13,8 +13,9 @@ from dscheck.checker.line import Line
 from dscheck.cli import modelled
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option
+from dscheck.cli.options import allow_vacuous
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
-from dscheck.recording.matrix.cells import columns
+from dscheck.recording.matrix.cells import account_of, columns
 from dscheck.recording.matrix.table import Table, rows
 from dscheck.recording.matrix.terminal import heading, legend, line
 from dscheck.recording.systems import database_at
@@ -32,9 +33,15 @@ _outputs: Final = Outputs(
 @option(
     "What is played", "--times", type=click.IntRange(1, 100), default=3, show_default=True, help="How often."
 )
+@allow_vacuous("What is played")
 @_outputs
 def matrix(
-    systems: tuple[str, ...], models: bool, levels: tuple[str, ...], times: int, **options: Any
+    systems: tuple[str, ...],
+    models: bool,
+    levels: tuple[str, ...],
+    times: int,
+    allow_vacuous: bool,
+    **options: Any,
 ) -> None:
     """Play the schedules of Hermitage on real databases: which anomalies does each of their levels permit?
 
@@ -50,11 +57,14 @@ def matrix(
         database(Path(), level)  # refuses one that it does not have, before anything is played
     table = Table()
     with ExitStack() as servers:  # so that they are cleaned up even if printing fails
-        played = (servers.enter_context(closing(rows(kind, times, levels, url))) for kind, url in found)
+        each = (rows(kind, times, levels, url, allow_vacuous=allow_vacuous) for kind, url in found)
+        played = (servers.enter_context(closing(one)) for one in each)
         for row in chain(modelled.rows(levels) if models else (), *played):
             if not any(known.system == row.system for known in table.rows):
                 show([Line("plain", ""), Line("heading", row.system), heading(row)], err=is_taken)
             table.rows.append(row)
             show([line(row)], err=is_taken)
-    show([Line("plain", ""), *legend(columns(table.rows))], err=is_taken)
+    account = account_of(table.rows)
+    show([Line("plain", ""), *legend(columns(table.rows)), Line("plain", ""), *account.lines()], err=is_taken)
     _outputs.write(table, wanted)
+    click.get_current_context().exit(account.verdict(complete=True).exit_code)

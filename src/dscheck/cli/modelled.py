@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from dscheck.checker.account import Account, Doubt, Exercise
 from dscheck.checker.search.explore import explore
 from dscheck.checker.verdict import Verdict
 from dscheck.models.transactions.isolation import LEVELS, Isolation
@@ -32,4 +33,8 @@ def _cell(schedule: Schedule, level: str) -> Cell:
     mark = {Verdict.VIOLATED: f"X{steps}", Verdict.HOLDS: "v"}.get(result.verdict, "?")
     options = [f"--{name} {value}" for name, value in model.params.items()]
     command = " ".join(["isolation", *options, f"--property {mutant.breaks}"])
-    return Cell(schedule, mark, result.sentence(), {"steps": steps, "states": result.states}, command)
+    doubts = (Doubt(result.sentence()),) if mark == "?" else ()
+    account = Account(exercised=(Exercise("model", 1), Exercise("state", result.states)), untested=doubts)
+    return Cell(
+        schedule, mark, result.sentence(), {"steps": steps, "states": result.states}, command, account
+    )

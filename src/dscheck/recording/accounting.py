@@ -47,7 +47,9 @@ class Evidence:
         self, outcomes: Mapping[str, Mapping[str, int]], redact: Callable[[str], str]
     ) -> Iterator[Doubt]:
         def remedy(error: str) -> str:
-            return f"fix the cause and record again (last error: {redact(error)})" if error else "record again"
+            return (
+                f"fix the cause and record again (last error: {redact(error)})" if error else "record again"
+            )
 
         errors = self.progress.attempts.never_succeeded()
         never = [name for name, parts in outcomes.items() if not parts["ok"]]
@@ -73,7 +75,11 @@ def _outcomes(history: Path) -> dict[str, dict[str, int]]:
             if process in latest:
                 latest[process][kind] += 1
     return {
-        json.loads(name): {"ok": n[b"ok"], "failed": n[b"fail"], "unknown": n[b"invoke"] - n[b"ok"] - n[b"fail"]}
+        json.loads(name): {
+            "ok": n[b"ok"],
+            "failed": n[b"fail"],
+            "unknown": n[b"invoke"] - n[b"ok"] - n[b"fail"],
+        }
         for name, n in sorted(counts.items())
     }
 

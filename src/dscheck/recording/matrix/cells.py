@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Final
 
+from dscheck.checker.account import Account, Exercise
 from dscheck.recording.matrix.schedules import SCHEDULES, Schedule
 
 MARKS: Final = {
@@ -32,6 +34,7 @@ class Cell:
     """What that rests on, by a name for each number."""
     model: str
     """What shows the anomaly: for `dscheck explore`."""
+    account: Account = field(default_factory=Account)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +49,16 @@ class Row:
     def schedules(self) -> list[Schedule]:
         """The columns."""
         return [cell.schedule for cell in self.cells]
+
+
+def account_of(rows: Iterable[Row]) -> Account:
+    """Return the sum of the accounts of all cells, with one count for each unit."""
+    whole = sum((cell.account for row in rows for cell in row.cells), Account())
+    counts, parts = Counter[str](), defaultdict[str, Counter[str]](Counter)
+    for one in whole.exercised:
+        counts[one.unit] += one.count
+        parts[one.unit].update(one.parts)
+    return replace(whole, exercised=tuple(Exercise(unit, n, dict(parts[unit])) for unit, n in counts.items()))
 
 
 def columns(rows: Iterable[Row]) -> list[Schedule]:

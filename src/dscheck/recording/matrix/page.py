@@ -7,7 +7,7 @@ from html import escape
 from itertools import groupby
 
 from dscheck.checker.pictures.document import document
-from dscheck.recording.matrix.cells import MARKS, Cell, Row, columns
+from dscheck.recording.matrix.cells import MARKS, Cell, Row, account_of, columns
 from dscheck.recording.matrix.schedules import Schedule
 
 
@@ -16,7 +16,8 @@ def page(rows: list[Row]) -> str:
     systems = [list(levels) for _, levels in groupby(rows, lambda row: row.system)]
     parts = [
         "<header><h1>What isolation levels permit</h1>",
-        "<p>Schedules of Hermitage, played step by step on real databases; all runs of a model</p></header>",
+        "<p>Schedules of Hermitage, played step by step on real databases; all runs of a model</p>",
+        f"{account_of(rows).to_html()}</header>",
         *(part for levels in systems for part in _system(levels)),
         *_anomalies(columns(rows)),
     ]

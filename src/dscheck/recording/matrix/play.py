@@ -10,7 +10,7 @@ from secrets import token_hex
 from typing import Final
 
 from dscheck.checker.errors import DscheckError
-from dscheck.recording.matrix.schedules import ABORT, ALL, COMMIT, Played, Rows, Schedule
+from dscheck.recording.matrix.schedules import ABORT, ALL, COMMIT, INITIAL, Played, Rows, Schedule
 from dscheck.recording.systems.sql import Database, SqlSession
 from dscheck.recording.systems.system import NoEffect
 
@@ -42,7 +42,7 @@ def play(schedule: Schedule, database: Database, elsewhere: Database) -> Played:
     ):
         for owner, name in ((session, table), (bystander, other)):
             owner.run(f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, value INTEGER)")
-            owner.run(f"INSERT INTO {name} VALUES (1, 10), (2, 20)")
+            owner.run(f"INSERT INTO {name} VALUES {', '.join(map(str, INITIAL.items()))}")
             session.close()  # a user's server may have few connections
 
         def has_to_wait(steps: Sequence[Future[Rows]], seconds: float) -> bool:
@@ -84,6 +84,7 @@ def play(schedule: Schedule, database: Database, elsewhere: Database) -> Played:
             left=left,
             waited=waited,
             aborted=any(player.is_refused for player in players.values()),
+            refused=frozenset(number for number, player in players.items() if player.is_refused),
         )
 
 
@@ -126,14 +127,15 @@ class _Player:
                 self._session.commit()
                 self.has_committed = True
             elif statement == ABORT:
-                self._session.abandon()
+                self._session.run(ABORT)
             else:
                 return tuple(self._session.run(statement))
         except (self._session.database.module.Error, NoEffect) as error:
+            cause = error.__cause__ if isinstance(error, NoEffect) else None
             self.is_refused = True
             self._session.abandon()
-            if not self._session.is_open and self._session.database.url and not isinstance(error, NoEffect):
-                raise  # a connection that is refused or lost has prevented no anomaly
+            if not self._session.database.is_conflict(cause or error):
+                raise  # a lost connection, a missing permission or a full disk has prevented no anomaly
             raise _Refused from error
         return ()
 

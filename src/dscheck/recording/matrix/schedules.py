@@ -15,6 +15,7 @@ Rows = tuple[tuple[Any, ...], ...]
 
 COMMIT, ABORT = "COMMIT", "ROLLBACK"
 ALL: Final = "SELECT id, value FROM test ORDER BY id"
+INITIAL: Final = {1: 10, 2: 20}
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +32,8 @@ class Played:
     """Whether somebody had to wait for somebody else."""
     aborted: bool = False
     """Whether somebody was refused."""
+    refused: frozenset[int] = frozenset()
+    """The transactions that the database refused because of a conflict."""
 
     def saw(self, step: int) -> dict[int, int]:
         """What a step read: values by id."""
@@ -55,6 +58,15 @@ class Schedule:
     """The mutant of the model `isolation` that goes wrong like this, if there is one ..."""
     kindred: str = ""
     """... or else the one with the plain form of the same anomaly."""
+
+    def why_untested(self, played: Played) -> str:
+        """Return why the absence of the anomaly proves nothing; empty if it does."""
+        if played.refused >= {number for number, _ in self.steps}:
+            return "every transaction was refused"
+        writers = {number for number, step in self.steps if step.startswith(("UPDATE", "INSERT", "DELETE"))}
+        if writers & played.committed and played.left == INITIAL:
+            return "committed writes did not change the table"
+        return ""
 
     @property
     def model(self) -> str:

@@ -22,7 +22,9 @@ _PATIENCE: Final = 2_000_000_000
 """Nanoseconds after which somebody else gets a job that was not acknowledged."""
 _BATCH: Final = 20
 """Records that are read of the log at once."""
-_INVALID: Final = re.compile("Unknown Protocol Operation|Invalid (Publish )?Subject|Maximum (Payload|Control)")
+_INVALID: Final = re.compile(
+    "Unknown Protocol Operation|Invalid (Publish )?Subject|Maximum (Payload|Control)"
+)
 """Error replies to a malformed message."""
 _NOT_FOUND: Final = 10037
 _WRONG_SEQUENCE: Final = 10071
