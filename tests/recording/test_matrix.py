@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sqlite3
 from pathlib import Path
 from time import sleep
 
@@ -11,7 +12,7 @@ import pytest
 from command import dscheck
 from dscheck.cli import modelled
 from dscheck.models.transactions.isolation import Isolation
-from dscheck.recording.matrix import play
+from dscheck.recording.matrix import play, table
 from dscheck.recording.matrix.cells import Row
 from dscheck.recording.matrix.schedules import SCHEDULES
 from dscheck.recording.matrix.table import rows
@@ -95,10 +96,40 @@ def test_on_the_command_line(tmp_path: Path) -> None:
     assert (done.exit_code, "deferred   " in done.output) == (0, True)
     [row] = json.loads(data.read_text("utf-8"))
     assert (row["level"], row["anomalies"]["P4"]["wrong"]) == ("deferred", 0)
+    assert row["account"]["exercised"][0] == {"unit": "schedule", "count": 15, "parts": {}}
+    assert "15 schedules" in done.output
+    assert "15 schedules" in page.read_text("utf-8")
     assert "deferred" in page.read_text("utf-8")
     refused = dscheck("matrix", "sqlite", "--isolation", "deferred", "--isolation", "serializable")
     assert (refused.exit_code, "deferred   " in refused.output) == (4, False), "before anything is played"
     assert dscheck("matrix", "--times", 1).exit_code == 2
+
+
+@pytest.mark.parametrize(
+    ("verb", "error", "status"),
+    [
+        *((verb, "disk I/O error", 4) for verb in ("BEGIN", "UPDATE", "ROLLBACK")),
+        ("BEGIN", "database is locked", 3),
+        ("UPDATE", None, 3),
+    ],
+)
+def test_only_a_conflict_prevents_an_anomaly(verb: str, error, status: int, monkeypatch) -> None:
+    """Neither another error does, nor the refusal of everything, nor writes that are ignored."""
+    run = SqlSession.run
+
+    def failing(session: SqlSession, statement: str, *values: object) -> list[tuple[object, ...]]:
+        if not statement.startswith(verb):
+            return run(session, statement, *values)
+        if error:
+            raise sqlite3.OperationalError(error)
+        return []
+
+    monkeypatch.setattr(SqlSession, "run", failing)
+    monkeypatch.setattr(table, "SCHEDULES", [one for one in SCHEDULES if one.name in ("G1a", "P2")])
+    command = ("matrix", "sqlite", "--isolation", "deferred", "--times", 1)
+    done = dscheck(*command)
+    assert done.exit_code == status, done.output
+    assert dscheck(*command, "--allow-vacuous").exit_code == (0 if status == 3 else status)
 
 
 @pytest.mark.slow

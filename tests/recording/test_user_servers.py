@@ -199,6 +199,13 @@ def test_too_few_connections_are_an_error(theirs: Database, most: int) -> None:
 
 
 @both
+def test_matrix_works_within_ten_connections(theirs: Database) -> None:
+    with connection_limit(theirs, 10):
+        done = dscheck("matrix", guest(theirs), "--isolation", "read-committed", "--times", 1)
+    assert re.search(r"read-committed +X +X", done.output), done.output
+
+
+@both
 def test_the_schema_is_dropped_with_no_connection_to_spare_and_a_client_stuck(theirs: Database) -> None:
     with ExitStack() as clients, type(theirs).started(url=guest(theirs)) as ours:
         stuck = clients.enter_context(closing(ours.session()))

@@ -1,0 +1,253 @@
+"""A run holds only if every function and the final read succeeded, and every fault struck."""
+
+from __future__ import annotations
+
+import json
+import sqlite3
+import sys
+import threading
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+from random import Random
+from time import sleep
+
+import pytest
+
+from command import dscheck
+from dscheck import Recorder, Verdict, read, verify
+from dscheck.recording.network.hosts import Host
+from dscheck.recording.processes import wait_until
+from dscheck.recording.run import Run
+from dscheck.recording.systems.lines import Lines
+from dscheck.recording.systems.sql import SqlSession
+from dscheck.recording.systems.sqlite import Sqlite
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.workloads import WORKLOADS, workload_class
+from recording.conftest import FOREVER
+
+FUNCTIONS = {
+    **dict.fromkeys(("append", "registers", "long-fork"), ("SELECT", "UPDATE", "read-only")),
+    **dict.fromkeys(("lost-update", "write-skew"), ("SELECT", "UPDATE")),
+    **dict.fromkeys(("queue", "outbox"), ("enqueue", "dequeue")),
+    "phantom": ("SELECT", "INSERT"),
+    "bank": ("read", "transfer"),
+    "counter": ("read", "inc"),
+    "set": ("read", "add"),
+    "sorted-set": ("zincrby", "zrange", "zrem"),
+    "cas": ("read", "write", "cas"),
+    "read-your-writes": ("read", "write"),
+    "lock": ("acquire", "release"),
+    "lease": ("acquire", "give_back"),
+    "unique-ids": ("generate",),
+    "rate-limiter": ("allow",),
+    "payments": ("read", "pay"),
+    "log": ("send", "poll"),
+}
+"""By workload: its functions, or the statements and kinds of its transactions."""
+current = threading.local()
+
+
+class Faulty(Sqlite):
+    """Fails every call for which `fails` is true."""
+
+    offers = (*Sqlite.offers, "leases")
+    outcome = "failed"
+
+    def fails(self, function: str) -> bool:
+        return False
+
+    def session(self, client=0):
+        return FaultySession(self) if client else SqlSession(self)
+
+
+class FaultySession(SqlSession):
+    errors = (sqlite3.Error, TimeoutError)
+
+    def check(self, function: str) -> None:
+        if self.database.fails(function):
+            raise (NoEffect if self.database.outcome == "failed" else TimeoutError)("out of order")
+
+    def run(self, statement, *values):
+        self.check(statement.split()[0])
+        return super().run(statement, *values)
+
+    @contextmanager
+    def transaction(self):
+        with super().transaction():
+            yield
+            if self.database.outcome != "applied":
+                self.check(getattr(current, "function", ""))
+        self.check(getattr(current, "function", ""))
+
+    def reading(self):
+        self.check("read-only")
+        return self.transaction()
+
+    def lend(self, key, name, seconds):
+        return self.cas(key, None, name)
+
+    def give_back(self, key, name):
+        self.check("give_back")
+        self.write(key, None)
+
+
+@pytest.fixture
+def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """Return a function that records a fixed number of actions on a `Faulty` system."""
+    call, is_done = Recorder.call, threading.Event()
+
+    def noting(recorder, function, *arguments, **options):
+        current.function = function
+        return call(recorder, function, *arguments, **options)
+
+    monkeypatch.setattr(Recorder, "call", noting)
+    monkeypatch.setattr(Run, "_wait_for_work", lambda *_: is_done.wait(FOREVER))
+    monkeypatch.setattr("dscheck.recording.workloads.workload._ROWS", 100)
+    monkeypatch.setattr("dscheck.recording.workloads.lease._WORK", 0)
+    for name in ("_HEALS", "_PAUSE", "_OVERTIME"):
+        monkeypatch.setattr(f"dscheck.recording.run.{name}", 0, raising=False)
+
+    def run(work: str, fails, outcome: str = "failed", actions: int = 60, **options) -> Path:
+        left = iter(range(actions))
+
+        class Counted(workload_class(work)):
+            def act(self, client):
+                if next(left, None) is not None:
+                    return super().act(client)
+                is_done.set()
+                return sleep(0.001)
+
+        system = type("System", (Faulty,), {"fails": staticmethod(fails), "outcome": outcome})
+        options = {"clients": 1, "seed": Random(f"{work} {outcome}").randrange(1000), **options}
+        return Run(database=system, workload=Counted(2), seconds=0, **options).record(tmp_path / "run")
+
+    return run
+
+
+@pytest.mark.parametrize("outcome", ["failed", "unknown", "applied"])
+@pytest.mark.parametrize(("work", "function"), [(work, one) for work in WORKLOADS for one in FUNCTIONS[work]])
+@pytest.mark.sampled(4)
+def test_a_function_that_always_fails_never_holds(record, work: str, function: str, outcome: str) -> None:
+    assert verify(record(work, function.__eq__, outcome)).verdict is not Verdict.HOLDS
+
+
+@pytest.mark.parametrize("work", WORKLOADS)
+def test_a_healthy_short_run_holds(record, work: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dscheck.recording.run._OVERTIME", FOREVER)
+    actions = Random(work).randint(20, 60)
+    assert verify(record(work, lambda _: False, actions=actions)).verdict is Verdict.HOLDS
+
+
+def test_clients_go_on_until_each_function_has_succeeded(tmp_path: Path, monkeypatch) -> None:
+    class Late(workload_class("read-your-writes")):
+        def act(self, client):
+            with suppress(NoEffect), client.call("write", 0, key=-1):
+                if not client.progress.overtime_ends:
+                    raise NoEffect("a conflict")
+            with client.call("read", key=-2):
+                pass
+
+    monkeypatch.setattr("dscheck.recording.run._OVERTIME", FOREVER)
+    history = Run(database=Sqlite, workload=Late(2), seconds=0, clients=1).record(tmp_path / "run")
+    assert verify(history).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(("work", "function"), [("set", "read"), ("queue", "dequeue"), ("log", "poll")])
+def test_a_failed_final_read_is_undecided(record, work: str, function: str) -> None:
+    history = record(work, lambda name: name == function and threading.current_thread().name == "client 2")
+    for path in (history, history.parent):
+        done = dscheck("verify", path)
+        assert (done.exit_code, "final read" in done.output, "out of order" in done.output) == (3, True, True)
+    assert dscheck("verify", history, "--allow-vacuous").exit_code == 0
+
+
+@pytest.mark.parametrize("room", [4_000, 0])
+def test_the_account_is_kept_with_the_history(record, room: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dscheck.recording.accounting._ROOM", room)
+    path = record("cas", "cas".__eq__, "unknown", allow_vacuous=True)
+    history, about = read(path), json.loads(path.with_name("run.json").read_text())
+    assert json.loads(json.dumps(history.account.to_json())) == about["account"]
+    calls = int(history.calls("cas").sum())
+    assert str(history.account.exercised[0]) == f"{calls} cas calls: 0 ok, 0 failed, {calls} unknown"
+    assert sum(one.count for one in history.account.exercised) == len(history)
+    assert (about["last_error"], verify(history).verdict) == ("out of order", Verdict.HOLDS)
+
+
+def test_an_unfinished_run_is_undecided(record, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dscheck.recording.run.store", lambda *_: None)  # as after kill -9
+    assert "was killed" in verify(record("set", lambda _: False)).account.obstacle
+
+
+WORKLOAD = """
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.workloads import compare_and_set
+
+class Mine(compare_and_set.CompareAndSet):
+    def act(self, client):
+        with client.call("read"):
+            pass
+        if client.progress.done:
+            with client.call("cas", (1, 2)):
+                raise NoEffect("no route to postgresql://me:zebra@db/")
+"""
+
+
+def test_doubts_on_the_command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def until_a_failure(_, progress, clients) -> None:
+        assert wait_until(lambda: bool(progress.last_error), FOREVER, pause=0.001)
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(Run, "_wait_for_work", until_a_failure)
+    monkeypatch.setattr("dscheck.recording.run._OVERTIME", 0)
+    Path("mine.py").write_text(WORKLOAD)
+    for status, *options in ((0,), (3, "--verify"), (0, "--verify", "--allow-vacuous")):
+        done = dscheck("record", "sqlite", "--workload", "mine.py", "--clients", 1, "--for", "0.001s", *options)
+        assert done.exit_code == status, done.output
+        assert all(text in done.output for text in ("no cas succeeded", "0 ok", "last error: no route"))
+        assert "zebra" not in done.output
+    assert "no cas succeeded" in Path("sqlite-Mine-2/page.html").read_text()
+    assert not [path for path in Path().glob("sqlite-*/*") if "zebra" in path.read_text()]
+
+
+NODE = """
+import json, sys
+from socketserver import StreamRequestHandler, ThreadingTCPServer
+
+values = {}
+
+class Answers(StreamRequestHandler):
+    def handle(self):
+        for line in self.rfile:
+            function, *arguments = json.loads(line)
+            if function == "write":
+                values[arguments[0]] = arguments[1]
+            result = values.get(arguments[0]) if function == "read" else function == "leads"
+            self.wfile.write(json.dumps({"ok": result}).encode() + b"\\n")
+
+ThreadingTCPServer(("127.0.0.1", int(sys.argv[1])), Answers).serve_forever()
+"""
+
+
+@pytest.mark.parametrize("is_proxied", [True, False])
+@pytest.mark.slow
+def test_a_network_fault_strikes_only_if_it_affects_traffic(is_proxied: bool, tmp_path: Path, monkeypatch):
+    class Mine(Lines):
+        name = "mine"
+
+        def command(self, node):
+            if not is_proxied:
+                monkeypatch.setattr(self.network.hosts[0], "connect", Host().connect)
+            return [sys.executable, "-c", NODE, self.ports[node]]
+
+    def until_traffic(_) -> None:
+        with closing(started[0].session()) as session:
+            session.run("leads")
+
+    started = []
+    monkeypatch.setattr("dscheck.recording.run.require_servers", started.append)
+    monkeypatch.setattr("dscheck.recording.faults.sleep", until_traffic)
+    monkeypatch.setattr("dscheck.recording.systems.system.PATIENCE", FOREVER)
+    load = {"workload": workload_class("read-your-writes")(2), "clients": 2, "processes": 2, "seconds": 0}
+    result = verify(Run(database=Mine, faults=("delay",), **load).record(tmp_path / "run"))
+    assert result.verdict is (Verdict.HOLDS if is_proxied else Verdict.UNDECIDED)
+    assert f"1 delay fault: {int(is_proxied)} struck" in map(str, result.account.exercised)
