@@ -163,6 +163,8 @@ def test_connections_are_torn(either: FaultyNetwork) -> None:
                 end.recv(9)
         own.sendall(b"hello")
         assert hears(hears_own), "nothing happens within a host"
+        either.shape()
+        assert either.affected > 0
 
 
 def test_a_proxy_knows_which_node_comes(tmp_path: Path) -> None:
