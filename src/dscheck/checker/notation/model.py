@@ -11,11 +11,12 @@ from dscheck.checker.notation.annotations import remember_names
 from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import check_assignment, check_names, fix_constants
 from dscheck.checker.notation.in_flight import InFlight
-from dscheck.checker.notation.marks import Declared
+from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param, effective, parameters_of
 from dscheck.checker.notation.pinned import Caught, Count
+from dscheck.checker.notation.properties import ENDINGS
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
 
@@ -40,8 +41,8 @@ class Model:
     """How messages travel.
 
     "set": in any order, and one sent twice is there once.  "bag": in any order, and each copy counts.
-    "persistent": a set that never forgets, which covers loss, delay and duplication.  "fifo": in order, from
-    each node to each other node.
+    "persistent": a set that never forgets, which covers delay and duplication, and loss for safety properties
+    only: liveness assumes that every message arrives.  "fifo": in order, from each node to each other node.
     """
     mutants: ClassVar[list[type[Model]]] = []
     """The deliberately wrong variants that @mutant registered."""
@@ -188,6 +189,12 @@ def _check_budgets(cls: type[Model]) -> None:
             raise ModelError(
                 f'{cls.__name__}: `{names[param.fault]}` and `{name}` both limit "{param.fault}"; keep one'
             )
+    liveness = [declared.name for declared in declared_in(cls) if declared.kind in ENDINGS]
+    if "lose" in names and cls.network == "persistent" and liveness:
+        raise ModelError(
+            f'{cls.__name__}.{names["lose"]}: a "persistent" network cannot lose a message, so {liveness[0]} '
+            'would assume that all arrive; write network = "set", with budget("duplicate", 1) for duplicates'
+        )
     for fault in ("lose", "duplicate"):
         if fault in names and cls.network == "persistent":
             raise ModelError(

@@ -4,8 +4,9 @@ The network may deliver an answer before the question, and the clocks of phones 
 the messages of a room, and a phone shows them by these numbers, without gaps: what comes too early must wait.
 Who does not see an own message in the room sends it again; it has an id, by which the server knows it.
 
-A message on its way may be late, lost or repeated.  Everybody writes once, and the author stands for the
-message and its id.
+A message on its way may be late or repeated.  `complete` assumes that none is lost forever: phones and the
+server retransmit until a message is accepted, which the persistent network stands for.  Everybody writes
+once, and the author stands for the message and its id.
 """
 
 from __future__ import annotations

@@ -7,7 +7,8 @@ window; and the sender does not run ahead, for else the receiver would refuse wh
 belong together: a Kafka broker remembers the last five batches of a producer, which may have five unanswered
 at most.
 
-A message may arrive late, never, or any number of times, and in any order.
+Messages arrive late and in any order, and budgets allow some to be lost or duplicated.  The sender repeats an
+order until it is answered, so the receiver must also answer an order that it has already acted on.
 """
 
 from __future__ import annotations
@@ -62,14 +63,15 @@ class IdempotentReceiver(Model):
     """Every order has its effect once."""
 
     pinned: ClassVar = (
-        Count({"orders": 2}, 26, 104),
-        Count({}, 44, 224),
-        Count({"orders": 5, "window": 3}, 188, 1_454),
+        Count({"orders": 2}, 544, 2_934),
+        Count({}, 2_236, 14_628),
+        Count({"orders": 5, "window": 3}, 58_854, 561_744),
     )
-    network = "persistent"
     orders: int = param(3, "orders", least=1)
     window: int = param(2, "how many numbers the receiver remembers", least=1)
     crashes: int = budget("crash", 1)
+    losses: int = budget("lose", 1)
+    duplicates: int = budget("duplicate", 1)
 
     receiver_class: ClassVar[type[Receiver]] = Receiver
 
@@ -82,6 +84,11 @@ class IdempotentReceiver(Model):
     def send(self, s: Sender, number: Number) -> None:
         require(number == s.sent + 1 and self.may_send(s, number))
         s.sent = number
+        s.send(self.receiver, Order(number=number))
+
+    @action
+    def resend(self, s: Sender, number: Number) -> None:
+        require(number <= s.sent and number not in s.answered)
         s.send(self.receiver, Order(number=number))
 
     def may_send(self, s: Sender, number: Number) -> bool:
@@ -158,3 +165,12 @@ class RemembersInMemory(IdempotentReceiver):
     """The receiver forgets in a crash what it has acted on."""
 
     receiver_class = ForgetfulReceiver
+
+
+@mutant(of=IdempotentReceiver, breaks="all_answered", steps=5, params={"orders": 1})
+class IgnoresDuplicates(IdempotentReceiver):
+    """The receiver does not answer a duplicate: if its first answer is lost, the sender never stops."""
+
+    def on_order(self, r: Receiver, m: Order) -> None:
+        if self.is_new(r, m.number):
+            super().on_order(r, m)
