@@ -192,6 +192,8 @@ class Ending:
     """Steps from the end of the trace back to it, for ever; None: there is no way to the goal any more."""
     stuck: int
     """How many states have no way to the goal."""
+    evidence: list[tuple[bool, bool, bool]]
+    """Only if `bounded`: for each property that holds, the fields of `search.vacuity.Evidence`."""
 
 class WorkerLost(Exception):  # noqa: N818
     """A worker is gone, with all that it knew."""
@@ -283,6 +285,7 @@ class Search:
         properties: list[tuple[int, str]],
         fairness: list[int],
         *,
+        bounded: bool = False,
         seconds: float | None = None,
         memory: int | None = None,
         progress: Callable[[dict[str, int]], None] | None = None,
@@ -294,6 +297,7 @@ class Search:
             properties: the tree of each and its decorator: recoverable, eventually, leads_to, ...
             fairness: by tree: 0 for what never has to happen, 1 if it happens where it stays possible,
                 2 if it happens where it is possible again and again.
+            bounded: also collect `Ending.evidence`.
         """
     def state(self, index: int) -> list[int]:
         """The slot values of a stored state."""

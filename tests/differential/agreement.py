@@ -8,7 +8,7 @@ from typing import Any
 from dscheck import Model, Result, Verdict, explore, replay
 from dscheck.checker.notation.properties import ENDINGS, WATCHED
 from oracle import Answer, search
-from oracle.endings import explored, instances, is_kept
+from oracle.endings import explored, verdict
 
 
 def compare(model: Model, *, states: int, deadlock: bool = False) -> Answer:
@@ -20,15 +20,15 @@ def compare(model: Model, *, states: int, deadlock: bool = False) -> Answer:
         check_finding(answer, result)
         check_trace(type(model)(**model.params), result)
     else:
-        ends_well = is_kept_in_the_end(model, depth, answer)
-        check_coverage(answer, result, ends_well, any(map(model.declared, WATCHED)))
+        liveness = liveness_verdicts(model, depth, answer)
+        check_coverage(answer, result, liveness, any(map(model.declared, WATCHED)))
     return answer
 
 
-def is_kept_in_the_end(model: Model, depth: int | None, answer: Answer) -> bool:
-    asked = [instance for kind in ENDINGS for instance in instances(model, kind)]
+def liveness_verdicts(model: Model, depth: int | None, answer: Answer) -> set[Verdict]:
+    asked = [declared for kind in ENDINGS for declared in model.declared(kind)]
     graph = explored(model, depth, answer.steps) if asked else None
-    return graph is None or all(is_kept(graph, *instance) for instance in asked)
+    return {verdict(graph, model, declared) for declared in asked if graph}
 
 
 def check_finding(answer: Answer, result: Result) -> None:
@@ -50,12 +50,13 @@ def check_trace(model: Model, result: Result) -> None:
     assert again.finding == result.finding
 
 
-def check_coverage(answer: Answer, result: Result, ends_well: bool, watched: bool) -> None:
+def check_coverage(answer: Answer, result: Result, liveness: set[Verdict], watched: bool) -> None:
     """The same goals and endings, and the same states, level by level, and steps."""
+    ends_well = Verdict.VIOLATED not in liveness
     assert ends_well is (result.finding is None or result.finding.kind == "sometimes")
     assert {goal.name for goal in result.goals if goal.reached} == answer.reached
     missed = bool(result.unreached) and result.stop == "exhausted"
-    holds = Verdict.HOLDS if answer.states else Verdict.UNDECIDED
+    holds = Verdict.HOLDS if answer.states and Verdict.UNDECIDED not in liveness else Verdict.UNDECIDED
     assert result.verdict is (Verdict.VIOLATED if missed or not ends_well else holds)
     if watched:
         # The oracle keeps the whole history, so it tells more states apart, and finds some of them later.

@@ -17,7 +17,7 @@ from differential.terms import Scope, Truth
 from dscheck import Verdict, action, explore, receive
 from dscheck.checker import notation
 from dscheck.checker.notation.properties import ENDINGS
-from oracle.endings import explored, instances, is_kept
+from oracle.endings import explored, verdict
 from sampling import share
 
 PATIENT = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
@@ -79,19 +79,20 @@ def test_engines_and_oracle_agree(
     model = with_property(quiet, kind, goal, cause, fair)
     limits: dict[str, Any] = {"depth": depth, "properties": ["property"], "deadlock": False}
     result = explore(model(), states=150, audit="all", **limits)
-    if result.verdict is Verdict.UNDECIDED:
-        assert result.unjudged == ("property",) or not result.states  # it may begin beyond its bound
+    if not result.states or (result.finding is None and not result.is_finished):
+        assert result.verdict is not Verdict.HOLDS  # too many states, or it begins beyond its bound
         return
     if result.verdict is Verdict.AT_FAULT:
         return  # others look at that
     asked = model()
     graph = explored(asked, depth)
     assert len(graph.states) == result.states + result.pruned
-    kept = all(is_kept(graph, *instance) for instance in instances(asked, kind))
-    assert result.verdict is (Verdict.HOLDS if kept else Verdict.VIOLATED)
+    [declared] = asked.declared(kind)
+    assert result.verdict is verdict(graph, asked, declared)
     sets = explore(model(), engine="symbolic", **limits)
     assert (sets.verdict, sets.stuck, sets.states) == (result.verdict, result.stuck, result.states)
-    if not kept:
+    assert sets.undecided == result.undecided
+    if result.verdict is Verdict.VIOLATED:
         check_trace(model(), result)
         check_trace(model(), sets)
         assert result.trace is not None

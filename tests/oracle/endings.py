@@ -13,6 +13,7 @@ from typing import Any
 
 import networkx as nx
 
+from dscheck import Verdict
 from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.model import Model
 from oracle.judge import holds
@@ -77,6 +78,31 @@ def is_kept(graph: Graph, declared: Declared, args: tuple[Any, ...]) -> bool:
     return not can_stay(graph, reachable(graph, starts & bad, bad), bad)
 
 
+def verdict(graph: Graph, model: Model, declared: Declared) -> Verdict:
+    """Return the verdict on one liveness property, for all its arguments."""
+    every = list(model.instances_of(declared))
+    if not all(is_kept(graph, declared, args) for args in every):
+        return Verdict.VIOLATED
+    unexpanded = [graph.states[name] for name in graph.states.keys() - graph.steps.keys()]
+    if not unexpanded or not every:
+        return Verdict.HOLDS
+    if any(all(holds(state, *bound) for bound in instances(model, "bound")) for state in unexpanded):
+        return Verdict.UNDECIDED  # the depth cut the search
+    tested = {is_tested(graph, declared, args) for args in every} - {None}
+    return Verdict.HOLDS if tested == {True} else Verdict.UNDECIDED
+
+
+def is_tested(graph: Graph, declared: Declared, args: tuple[Any, ...]) -> bool | None:
+    """Whether the states within a bound test a property; None if its first condition never holds."""
+    known = set(graph.steps)
+    says = {name: int(holds(graph.states[name], declared, args)) for name in known}
+    good = {name for name in known if says[name] & GOAL}
+    if declared.kind == "recoverable":
+        return all(reachable(graph, {state}, known) & good for state in known)
+    starts = {name for name in known if says[name] & DUE} if declared.kind == "leads_to" else known
+    return bool(good) and can_stay(graph, reachable(graph, starts, known), known) if starts else None
+
+
 def reachable(graph: Graph, found: set[Hashable], within: set[Hashable]) -> set[Hashable]:
     while new := {after for state in found for after in graph.successors(state)} & within - found:
         found = found | new
@@ -89,8 +115,14 @@ def can_stay(graph: Graph, region: set[Hashable], visits: set[Hashable]) -> bool
     network.add_nodes_from(region)
     network.add_edges_from((state, after) for state in region for after in graph.successors(state) & region)
     for part in nx.strongly_connected_components(network):
-        inner = {step.what for state in part for step in graph.steps[state] if is_within(step, part)}
-        can = {state: {step.what: step for step in graph.steps[state] if step.what} for state in part}
+        inner = {
+            duty
+            for state in part
+            for step in graph.steps[state]
+            if is_within(step, part)
+            for duty in step.duties
+        }
+        can = {state: {duty: step for step in graph.steps[state] for duty in step.duties} for state in part}
         if not part & visits or set.intersection(*(set(here) for here in can.values())) - inner:
             continue
         avoided = {

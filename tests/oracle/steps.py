@@ -23,8 +23,8 @@ class Step:
     name: str
     after: State | None
     error: BaseException | None = None
-    what: Hashable = None
-    """What happens, with whom: fairness is about each by itself.  None: it never has to happen."""
+    duties: frozenset[Hashable] = frozenset()
+    """The fair events that it is: an action with its arguments, or the arrival of each of its messages."""
     is_strong: bool = False
 
 
@@ -46,7 +46,7 @@ def actions(state: State) -> Iterator[Step]:
         for args in model.instances_of(declared):
             if all(is_up(state, x) for x in args if isinstance(x, Node)):
                 for step in called(declared.name, state, state.network, declared.function, *args):
-                    yield owed(step, declared, *args)
+                    yield owed(step, declared, args)
 
 
 def deliveries(state: State, message: Message) -> Iterator[Step]:
@@ -58,7 +58,7 @@ def deliveries(state: State, message: Message) -> Iterator[Step]:
     rest = state.network.without(message) if forgets else state.network
     way = (message.src, message.dst) if state.network.kind == "fifo" else (message,)
     for step in called(handler.name, state, rest, handler.function, message.dst, message):
-        yield owed(step, handler, *way)
+        yield owed(step, handler, way)
     if (spent := spend(state, "duplicate")) is not None:
         yield from called("duplicate", spent, state.network, handler.function, message.dst, message)
 
@@ -74,14 +74,14 @@ def together(state: State) -> Iterator[Step]:
                 forgets = state.network.kind != "persistent"
                 rest = reduce(Network.without, some, state.network) if forgets else state.network
                 for step in called(declared.name, state, rest, declared.function, node, some):
-                    yield owed(step, declared, node)
+                    yield owed(step, declared, *((message,) for message in some))
 
 
-def owed(step: Step, declared: Declared, *whom: object) -> Step:
+def owed(step: Step, declared: Declared, *events: tuple[object, ...]) -> Step:
     """The step, as fair as its decorator says."""
     fair = declared.options["fair"]
-    what = (declared.name, *map(identity, whom)) if fair else None
-    return replace(step, what=what, is_strong=fair == "strong")
+    duties = frozenset((declared.name, *map(identity, event)) for event in events if fair)
+    return replace(step, duties=duties, is_strong=fair == "strong")
 
 
 def called(
@@ -119,7 +119,7 @@ def crashes(state: State) -> Iterator[Step]:
                 lost = spent.forgetting(node)
                 yield Step("crash", lost.updated({up[node]: False}) if up else lost)
         elif (spent := spend(state, "restart")) is not None:
-            yield Step("restart", spent.updated({up[node]: True}), what=("restart", node))
+            yield Step("restart", spent.updated({up[node]: True}), duties=frozenset({("restart", node)}))
 
 
 def losses(state: State) -> Iterator[Step]:
@@ -134,7 +134,7 @@ def partitions(state: State) -> Iterator[Step]:
     if place is None:
         return
     if state[place] is not None:
-        yield Step("heal", state.updated({place: None}), what="heal")
+        yield Step("heal", state.updated({place: None}), duties=frozenset({"heal"}))
     elif (spent := spend(state, "partition")) is not None:
         first, *others = state.model.layout.nodes
         for size in range(len(others)):

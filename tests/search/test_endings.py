@@ -143,8 +143,7 @@ def test_nobody_stays_where_the_search_ended() -> None:
 
     results = [explore(Counts(), depth=5, engine=engine) for engine in ENGINES]
     for result in (*results, *(explore(Bounded(), engine=engine) for engine in ENGINES)):
-        assert result.verdict is Verdict.HOLDS
-        assert "ten: only runs that stay within what was covered were judged" in result.warnings
+        assert (result.verdict, list(result.undecided)) == (Verdict.UNDECIDED, ["ten"])
 
 
 def test_what_is_never_due_is_a_warning() -> None:

@@ -2,7 +2,8 @@
 //!
 //! * `graph`: the stored states and the steps between them;
 //! * `stuck`: states from which a goal can no longer be reached;
-//! * `fairness`: runs that avoid a goal for ever though everything fair happens; `reach`: the way to them, `lasso`: a short one.
+//! * `fairness`: runs that avoid a goal for ever though everything fair happens; `reach`: the way to them, `lasso`: a short one;
+//! * `vacuity`: whether a property was tested within a bound.
 
 #[cfg(test)]
 mod definition;
@@ -11,12 +12,14 @@ mod graph;
 mod lasso;
 mod reach;
 mod stuck;
+mod vacuity;
 
 pub use fairness::Fairness;
 pub use graph::{Answers, StateGraph};
 pub use lasso::Lasso;
 pub use reach::Liveness;
 pub use stuck::Stuck;
+pub use vacuity::evidence;
 
 use crate::watch::{Stop, Watch};
 

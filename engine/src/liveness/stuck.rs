@@ -9,20 +9,26 @@ pub struct Stuck(pub Vec<u32>);
 
 /// Looks for states from which no state with the goal can be reached; None: it always can.
 ///
-/// Every component comes after those that it leads to, so one pass over them is enough.  Where more is possible than is
-/// stored, the goal may be reached there.
+/// Where more is possible than is stored, the goal may be reached there.
 pub fn find(graph: &StateGraph, goal: &Answers, watch: &Watch) -> Result<Option<Stuck>, Stop> {
+    let stuck = cannot_reach(graph, |state| goal.has(state, GOAL) || graph.is_open(state), watch)?;
+    Ok((!stuck.is_empty()).then_some(Stuck(stuck)))
+}
+
+/// The states without a path to a target.  Every component comes after those that it leads to, so one pass is enough.
+pub fn cannot_reach(
+    graph: &StateGraph,
+    is_target: impl Fn(u32) -> bool,
+    watch: &Watch,
+) -> Result<Vec<u32>, Stop> {
     let parts = Components::find(graph, watch)?;
     let mut can = vec![false; graph.len()];
     for part in parts.groups(0) {
         watch.tick(part.len() as u64)?;
         let reaches = part.iter().any(|&state| {
-            goal.has(state, GOAL)
-                || graph.is_open(state)
-                || graph.edges(state).any(|step| can[graph.target(step) as usize])
+            is_target(state) || graph.edges(state).any(|step| can[graph.target(step) as usize])
         });
         part.iter().for_each(|&state| can[state as usize] = reaches);
     }
-    let stuck: Vec<u32> = (0..can.len() as u32).filter(|&state| !can[state as usize]).collect();
-    Ok((!stuck.is_empty()).then_some(Stuck(stuck)))
+    Ok((0..can.len() as u32).filter(|&state| !can[state as usize]).collect())
 }

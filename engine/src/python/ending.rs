@@ -26,9 +26,22 @@ pub struct Ending {
     round: Option<Vec<StepTuple>>,
     /// How many states have no way back.
     stuck: u64,
+    /// Only if `bounded`: for each property that holds, the fields of its `Evidence`.
+    evidence: Vec<(bool, bool, bool)>,
 }
 
 impl Ending {
+    /// Returns the result, or the exception of a signal handler if that is not a KeyboardInterrupt.
+    fn unless_raised(self, py: Python<'_>, signals: &Signals) -> PyResult<Ending> {
+        if self.stop == Stop::Interrupted.name() {
+            let raised = signals.error();
+            if !raised.is_instance_of::<PyKeyboardInterrupt>(py) {
+                return Err(raised);
+            }
+        }
+        Ok(self)
+    }
+
     fn tell(&mut self, broken: &Broken, graph: &StateGraph, state: &State) {
         let search = state.search.as_ref().expect("it was there when the graph was made");
         let space = &state.space;
@@ -63,12 +76,13 @@ fn question_from(name: &str) -> PyResult<Question> {
 }
 
 /// Judges properties of whole runs, until one is broken.  `properties`: tree and kind of each; `fairness`: by tree, 0 for
-/// what never has to happen, 1 weak, 2 strong.
+/// what never has to happen, 1 weak, 2 strong; `bounded`: also collect evidence.
 pub fn judge(
     search: &Search,
     py: Python<'_>,
     properties: &[(u32, String)],
     fairness: &[u32],
+    bounded: bool,
     limits: Limits,
     telling: (Option<Py<PyAny>>, f64),
 ) -> PyResult<Ending> {
@@ -91,13 +105,26 @@ pub fn judge(
     };
     let signals = Signals::default();
     let mut ending = Ending { stop: "exhausted", ..Ending::default() };
+    let mut has_fair_run = None;
     for (&question, answers) in questions.iter().zip(&answers) {
         let left = until.map(|until| until.saturating_duration_since(Instant::now()).as_secs_f64());
         let found = watched(py, &signals, (left, memory), |watch| {
             if !can_map(BYTES_PER_STATE * graph.len() as u64) {
                 return Err(Stop::Memory);
             }
-            liveness::judge(&graph, &fairness, &levels, question, answers, watch)
+            let broken = liveness::judge(&graph, &fairness, &levels, question, answers, watch)?;
+            if bounded && broken.is_none() {
+                let found = liveness::evidence(
+                    &graph,
+                    &fairness,
+                    &levels,
+                    (question, answers),
+                    &mut has_fair_run,
+                    watch,
+                )?;
+                ending.evidence.push((found.has_goal, found.has_cause, found.has_witness));
+            }
+            Ok(broken)
         });
         match found {
             Ok(None) => ending.kept += 1,
@@ -114,11 +141,5 @@ pub fn judge(
             }
         }
     }
-    if ending.stop == Stop::Interrupted.name() {
-        let raised = signals.error();
-        if !raised.is_instance_of::<PyKeyboardInterrupt>(py) {
-            return Err(raised);
-        }
-    }
-    Ok(ending)
+    ending.unless_raised(py, &signals)
 }

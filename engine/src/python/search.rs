@@ -277,20 +277,21 @@ impl Search {
         })
     }
 
-    #[pyo3(signature = (properties, fairness, *, seconds = None, memory = None, progress = None, pause = 0.2))]
+    #[pyo3(signature = (properties, fairness, *, bounded = false, seconds = None, memory = None, progress = None, pause = 0.2))]
     #[allow(clippy::too_many_arguments)] // keyword arguments of Python
     fn in_the_end(
         &self,
         py: Python<'_>,
         properties: Vec<(u32, String)>,
         fairness: Vec<u32>,
+        bounded: bool,
         seconds: Option<f64>,
         memory: Option<u64>,
         progress: Option<Py<PyAny>>,
         pause: f64,
     ) -> PyResult<Ending> {
         let limits = Limits { deadline: deadline(seconds)?, memory, ..Limits::default() };
-        ending::judge(self, py, &properties, &fairness, limits, (progress, pause))
+        ending::judge(self, py, &properties, &fairness, bounded, limits, (progress, pause))
     }
 
     fn state(&self, index: u64) -> PyResult<Vec<u32>> {

@@ -10,6 +10,7 @@ from dscheck.checker.notation.properties import ENDINGS, PROPERTIES
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import NEVER_HAS_TO, STRONG, WEAK, declared_fairness
+from dscheck.checker.search.ending import NEED_FAIRNESS
 from dscheck.checker.search.properties import NO_OPERATION
 
 if TYPE_CHECKING:
@@ -71,7 +72,7 @@ def _liveness_assumptions(
     }
     fair = {name: fairness[name] for name, count in taken.items() if count != 0 and name in fairness}
     fair = {name: strength for name, strength in fair.items() if strength != NEVER_HAS_TO}
-    needs_fairness = any(kind in kinds for kind in ENDINGS if kind != "recoverable")
+    needs_fairness = any(kind in kinds for kind in NEED_FAIRNESS)
     if needs_fairness and fair:
         groups = {
             word: [name for name in fair if fair[name] == strength]
@@ -90,6 +91,9 @@ def _omissions(system: System, result: Result) -> Iterator[Omission]:
     declared = (one.name for kind in PROPERTIES for one in system.model.declared(kind))
     if names := [name for name in declared if name not in checked]:
         yield Omission(", ".join(names), len(names), "not selected", "leave out --property")
+    if names := list(result.undecided_by_depth):
+        remedy = "leave out --depth, or select the safety properties with --property"
+        yield Omission(f"longer counterexamples to {', '.join(names)}", len(names), "--depth", remedy)
     if system.spec is not None:
         spec = system.spec.model
         if names := [one.name for kind in ENDINGS for one in spec.declared(kind)]:
@@ -102,6 +106,9 @@ def _untested(result: Result) -> Iterator[Doubt]:
     """Yield the reasons why the limits of a finished search kept properties from failing."""
     if result.finding is not None or not result.is_partial:
         return
+    if not result.undecided_by_depth:
+        remedy = "raise the @bound, or replace it by require(...) in the actions"
+        yield from (Doubt(reason, remedy) for reason in result.undecided.values())
     vacuous = dict(result.vacuous)
     if NO_OPERATION in vacuous.values() and all(one.name in vacuous for one in result.properties):
         limit = "--depth" if result.stop == "depth" else "the @bound"

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import ENDINGS
+from dscheck.checker.search.vacuity import Evidence, untested
 from dscheck.checker.traces.endings import why
 from dscheck.checker.traces.from_engine import tell
 
@@ -15,6 +16,9 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
+
+NEED_FAIRNESS: Final = tuple(kind for kind in ENDINGS if kind != "recoverable")
+"""The kinds of properties that are about fair runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +35,8 @@ class Judged:
     """States from which the goal of the broken property is out of reach."""
     is_wrong_somewhere: bool = False
     """Whether a property is broken, and there was no time to find the way there."""
+    untested: Mapping[str, str] = field(default_factory=dict)
+    """The properties that a depth or a @bound leaves undecided, each with the reason."""
 
 
 def names(system: System) -> tuple[str, ...]:
@@ -42,22 +48,30 @@ def judge(
     system: System,
     search: Search,
     *,
+    bounded: bool,
     seconds: float | None,
     memory: int | None,
     progress: Callable[[dict[str, int]], None] | None,
 ) -> Judged:
-    """Judge them all, or until one is broken; the search has visited all states that it is about."""
+    """Judge them all, or until one is broken; the search has visited all states that it is about.
+
+    Args:
+        bounded: whether a @bound cut off some runs; then `Judged.untested` is filled in.
+    """
     trees = system.trees(*ENDINGS)
     ending = search.in_the_end(
         [(tree, system.instances[tree].kind) for tree in trees],
         [instance.fairness for instance in system.instances],
+        bounded=bounded,
         seconds=seconds,
         memory=memory,
         progress=progress,
     )
     if not ending.trace:
         left = (system.instances[tree].name for tree in trees[ending.kept :])
-        return Judged(ending.stop, tuple(dict.fromkeys(left)))
+        evidence = {tree: Evidence(*found) for tree, found in zip(trees, ending.evidence, strict=False)}
+        reasons = {} if ending.kept < len(trees) else untested(system, evidence)
+        return Judged(ending.stop, tuple(dict.fromkeys(left)), untested=reasons)
     path, loop = ending.trace, None
     if ending.round is not None:
         path, loop = [*path, *ending.round], len(path) - 1

@@ -278,16 +278,18 @@ class _Exploration:
             return None
         if report.stop not in ("exhausted", "depth"):
             return ending.Judged(report.stop, names)
-        memory, seconds = self._request.memory, self._seconds_left
+        limits: dict[str, Any] = {"memory": self._request.memory, "seconds": self._seconds_left}
+        bounded = report.stop == "exhausted" and report.pruned > 0
         if isinstance(report, SymbolicReport):
             from dscheck.checker.search.symbolic.ending import judge  # as above
 
-            judged = judge(report.sets, seconds=seconds, memory=memory, progress=progress)
+            judged = judge(report.sets, bounded=bounded, progress=progress, **limits)
         else:
             assert self._search is not None
-            judged = ending.judge(
-                self._system, self._search, seconds=seconds, memory=memory, progress=progress
-            )
+            judged = ending.judge(self._system, self._search, bounded=bounded, progress=progress, **limits)
+        if judged.stop == "exhausted" and report.stop == "depth":
+            reason = f"a counterexample may be longer than depth {report.depth}"
+            judged = replace(judged, untested=dict.fromkeys(names, reason))
         return replace(judged, stop=report.stop) if judged.stop == "exhausted" else judged
 
     def _audit(self) -> tuple[int, bool]:
@@ -385,6 +387,7 @@ class _Exploration:
             vacuous=vacuous(system, judged, report.ended if request.deadlock else None),
             growing=self._growing(report) if is_cut else (),
             unjudged=unjudged,
+            undecided={} if ended is None else ended.untested,
             stuck=0 if ended is None else ended.stuck,
             coverage=survey(system, states, report, goals) if request.coverage else None,
             counts=_counts(system, report),
@@ -435,7 +438,8 @@ def _with_verdict(system: System, result: Result) -> Result:
     if result.finding is not None:
         verdict = Verdict.AT_FAULT if result.finding.kind == "fault" else Verdict.VIOLATED
     else:
-        verdict = account.verdict(complete=result.is_finished and not result.unjudged)
+        is_cut = bool(result.unjudged or result.undecided_by_depth)
+        verdict = account.verdict(complete=result.is_finished and not is_cut)
     return replace(result, verdict=verdict, account=account, untested_durable=untested_durable(system.model))
 
 

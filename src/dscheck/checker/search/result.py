@@ -60,6 +60,8 @@ class Result(ModelOutcome):
     """Of a search that was cut short: variables that seem to grow without end."""
     unjudged: tuple[str, ...]
     """Properties about the end that were not judged, because the search did not come so far."""
+    undecided: Mapping[str, str] = field(default_factory=dict)
+    """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
     untested_durable: tuple[str, ...] = ()
     """Variables declared with `durable`, if no node could crash."""
     stuck: int
@@ -112,6 +114,11 @@ class Result(ModelOutcome):
     def is_partial(self) -> bool:
         """Whether the search finished, but `depth` or a @bound cut off some runs."""
         return self.is_finished and (self.stop == "depth" or self.pruned > 0)
+
+    @property
+    def undecided_by_depth(self) -> tuple[str, ...]:
+        """The `undecided` properties of a search that `depth` cut; `allow_vacuous` does not accept them."""
+        return tuple(self.undecided) if self.stop == "depth" else ()
 
     @property
     def bytes_per_state(self) -> float:
@@ -181,6 +188,7 @@ class Result(ModelOutcome):
                 "promises": [asdict(judged) for judged in self.properties],
                 "goals": [asdict(goal) for goal in self.goals],
                 "unjudged": list(self.unjudged),
+                "undecided": dict(self.undecided),
                 "stuck": self.stuck,
             },
             "coverage": None if self.coverage is None else self.coverage.to_json(),

@@ -33,6 +33,9 @@ def sentence(result: Result) -> str:
             return f"{result.model} holds{_scope(result)}"
         case Verdict.UNDECIDED if result.pruned and not result.states:
             return f"{result.model} is undecided: it begins beyond its bound, and no state was covered"
+        case Verdict.UNDECIDED if result.undecided_by_depth:
+            cut = f"but that cannot decide {_first(result.undecided_by_depth)}"
+            return f"{result.model} is undecided: no violation up to depth {result.depth}, {cut}"
         case Verdict.UNDECIDED if result.is_finished and not result.unjudged:
             return f"{result.model} is undecided: {result.account.obstacle}"
         case Verdict.UNDECIDED:
@@ -53,7 +56,9 @@ def warnings(result: Result) -> Iterator[str]:
             yield from (f"{name} says nothing: {why}" for name, why in result.vacuous)
         if result.unjudged:
             yield f"not judged: {_first(result.unjudged)}; that {_why_unjudged(result)}"
-        elif ends := [one.name for one in result.properties if one.kind in ENDINGS and result.is_partial]:
+        elif result.undecided_by_depth:
+            yield "liveness needs all states: leave out --depth, or select safety properties with --property"
+        elif result.is_partial and (ends := _decided_liveness(result)):
             yield f"{_first(ends)}: only runs that stay within what was covered were judged"
         if result.untested_durable:
             yield (
@@ -75,6 +80,10 @@ def warnings(result: Result) -> Iterator[str]:
         yield f"{result.checkpoint} lacks what came last: {result.unkept}"
     if result.request.audit == "all" and not result.audit_is_complete:
         yield f"the audit was cut short after {plural(result.audited, 'run')}"
+
+
+def _decided_liveness(result: Result) -> list[str]:
+    return [one.name for one in result.properties if one.kind in ENDINGS and one.name not in result.undecided]
 
 
 def _why_unjudged(result: Result) -> str:

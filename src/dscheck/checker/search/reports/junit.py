@@ -52,7 +52,7 @@ def _outcome(result: Result, name: str) -> Iterator[tuple[str, str]]:
     elif name == failed or (finding is not None and finding.kind == "sometimes" and name in result.unreached):
         yield "failure", result.sentence()
     elif not _is_decided(result, name):
-        yield "skipped", f"not decided: {result.sentence()}"
+        yield "skipped", f"not decided: {result.undecided.get(name) or result.sentence()}"
 
 
 def _is_decided(result: Result, name: str) -> bool:
@@ -60,7 +60,7 @@ def _is_decided(result: Result, name: str) -> bool:
     if _is_reached(result, name):
         return True
     is_untested = bool(result.account.doubts) and name in dict(result.vacuous)
-    is_open = is_untested or name in (*result.unreached, *result.unjudged)
+    is_open = is_untested or name in (*result.unreached, *result.unjudged, *result.undecided)
     return result.is_finished and result.states > 0 and not is_open
 
 

@@ -27,11 +27,27 @@ def sarif(result: Result) -> str:
                 "rules": [{"id": judged.name, "name": judged.kind} for judged in result.properties],
             }
         },
-        "results": [_finding(result)] if result.verdict in _LEVELS else [],
+        "results": _results(result),
         "invocations": [{"executionSuccessful": result.verdict is not Verdict.AT_FAULT}],
         "properties": {"account": result.account.to_json()},
     }
     return json.dumps({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}, indent=1) + "\n"
+
+
+def _results(result: Result) -> list[dict[str, Any]]:
+    """Return a warning at each undecided property, and a result for any other lack of "holds"."""
+    undecided = [
+        {
+            "ruleId": judged.name,
+            "level": "warning" if result.verdict is Verdict.UNDECIDED else "note",
+            "message": {"text": f"{judged.name} is undecided: {result.undecided[judged.name]}"},
+            "locations": [{"physicalLocation": place(result, judged)}],
+        }
+        for judged in result.properties
+        if judged.name in result.undecided
+    ]
+    is_explained = bool(undecided) and result.finding is None
+    return [_finding(result), *undecided] if result.verdict in _LEVELS and not is_explained else undecided
 
 
 def _finding(result: Result) -> dict[str, Any]:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Halted
 from dscheck.checker.notation.properties import ENDINGS
+from dscheck.checker.search import vacuity
 from dscheck.checker.search.ending import Judged
 from dscheck.checker.search.symbolic.lasso import Staying
 from dscheck.checker.search.symbolic.paths import retake, way
@@ -21,6 +23,8 @@ if TYPE_CHECKING:
 
 _GOAL, _DUE = (1, 3), (2,)
 """What a property says where its goal holds, and where it is due and does not hold; see `endings.says`."""
+_CAUSE = (2, 3)
+"""What a @leads_to says where its first condition holds."""
 
 Evidence = Callable[[], Judged]
 """Finds a run that breaks a property, where there is one."""
@@ -29,14 +33,17 @@ Evidence = Callable[[], Judged]
 def judge(
     reached: Reached,
     *,
+    bounded: bool,
     seconds: float | None,
     memory: int | None,
     progress: Callable[[dict[str, int]], None] | None,
 ) -> Judged:
-    """Judge all properties about the end, or until one is broken."""
+    """Judge all properties about the end, or until one is broken; see `search.ending.judge`."""
     questions, system = reached.questions, reached.questions.system
     questions.allow(seconds, memory, progress and (lambda nodes: progress({"nodes": nodes})))
     left, stop, is_broken = dict.fromkeys(system.trees(*ENDINGS)), "exhausted", False
+    shown: dict[int, vacuity.Evidence] = {}
+    fair = cache(partial(_on_fair_runs, reached))
     try:
         questions.prepare(stops=False)
         for tree in list(left):
@@ -46,11 +53,35 @@ def judge(
             if evidence is not None:
                 is_broken = True
                 return evidence()
+            if bounded:
+                shown[tree] = _within_bound(reached, tree, fair)
             del left[tree]
     except Halted as halted:
         stop = str(halted)
     names = dict.fromkeys(system.instances[tree].name for tree in left)
-    return Judged(stop, tuple(names), is_wrong_somewhere=is_broken)
+    reasons = {} if left else vacuity.untested(system, shown)
+    return Judged(stop, tuple(names), is_wrong_somewhere=is_broken, untested=reasons)
+
+
+def _within_bound(reached: Reached, tree: int, fair: Callable[[], StateSet]) -> vacuity.Evidence:
+    """Return what the expanded states show about a property; `fair` caches `_on_fair_runs`."""
+    diagrams, expanded = reached.questions.diagrams, reached.expanded
+    kind, goal = reached.questions.system.instances[tree].kind, _where(reached, tree, _GOAL)
+    if kind == "recoverable":
+        stranded = diagrams.minus(expanded, diagrams.leading(expanded, goal))
+        return vacuity.Evidence(bool(goal), True, not stranded)
+    if kind != "leads_to":
+        return vacuity.Evidence(bool(goal), True, bool(fair()))
+    cause = _where(reached, tree, _CAUSE)
+    return vacuity.Evidence(bool(goal), bool(cause), bool(diagrams.meet(cause, fair())))
+
+
+def _on_fair_runs(reached: Reached) -> StateSet:
+    """Return the states from which some fair run stays among the expanded states."""
+    expanded = reached.expanded
+    if not expanded:
+        return expanded
+    return reached.questions.diagrams.leading(expanded, Staying(reached, expanded, expanded).states)
 
 
 def _stuck(reached: Reached, tree: int) -> Evidence | None:
