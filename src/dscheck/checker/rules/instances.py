@@ -59,6 +59,8 @@ class Instance:
     """Whether it happens in the end: where it stays possible, or is possible again and again."""
     known: Known | None = None
     """Of a property about steps: what it has seen of the two states."""
+    repeats_steps: bool = False
+    """Whether its steps are all steps of another instance too, and it exists only to make them fair."""
 
     def label(self, delivered: Message | None = None) -> str:
         """As traces show it: `on_vote(s2) Vote(term=1, granted=True) s1->s2`.
@@ -87,10 +89,7 @@ def fixed_steps(model: Model) -> Iterator[Instance]:
         for node in layout.nodes if declared.takes_several else ():
             if isinstance(node, declared.options["nodes"]):
                 several = partial(_receive_several, model=model, declared=declared, node=node)
-                fairness = declared_fairness(declared)
-                yield Instance(
-                    "receive", declared.name, (node,), declared.function, several, fairness=fairness
-                )
+                yield Instance("receive", declared.name, (node,), declared.function, several)
     if faults.can_happen(layout, "crash"):
         for node in layout.nodes:
             yield _fault(faults.crash, (node,), layout=layout, node=node)
@@ -114,6 +113,21 @@ def deliveries(model: Model, delivery: Delivery) -> Iterator[Instance]:
     if faults.can_happen(layout, "duplicate"):
         duplicate = partial(_duplicate, model=model, delivery=delivery)
         yield Instance("fault", "duplicate", (told,), handler.function, duplicate, delivery)
+
+
+def fair_batches(model: Model, delivery: Delivery) -> Iterator[Instance]:
+    """Yield the batches that contain one message, as a fair step, if its handler takes batches and is fair.
+
+    Fairness is per instance, and the instance of a batch handler stands for all messages of a node.  If that
+    one were fair, a run could pass over one message forever.
+    """
+    handler, fairness = delivery.handler, declared_fairness(delivery.handler)
+    if handler.takes_several and fairness != NEVER_HAS_TO:
+        receive = partial(_receive_with, model=model, delivery=delivery)
+        args = (delivery.dst,)
+        yield Instance(
+            "receive", handler.name, args, handler.function, receive, fairness=fairness, repeats_steps=True
+        )
 
 
 def declared_fairness(declared: Declared) -> int:
@@ -141,8 +155,16 @@ def _receive(run: TrackedRun, model: Model, delivery: Delivery) -> None:
     delivery.handler.perform(model, message.dst, message)
 
 
-def _receive_several(run: TrackedRun, model: Model, declared: Declared, node: Node) -> None:
-    """Some of the messages that are for this handler at this node arrive together."""
+def _receive_with(run: TrackedRun, model: Model, delivery: Delivery) -> None:
+    message = delivery.peek(run)
+    faults.require(message is not None)
+    _receive_several(run, model, delivery.handler, delivery.dst, message)
+
+
+def _receive_several(
+    run: TrackedRun, model: Model, declared: Declared, node: Node, required: Message | None = None
+) -> None:
+    """Some of the messages that are for this handler at this node arrive together, `required` among them."""
     faults.stand(run, model.layout, node)
     different = {
         key(message): message
@@ -157,6 +179,7 @@ def _receive_several(run: TrackedRun, model: Model, declared: Declared, node: No
             f"receive them one by one, or send {_MOST_TOGETHER} or fewer"
         )
     taken = run.choose(faults.Selections(there))
+    faults.require(required is None or key(required) in map(key, taken))
     for message in taken:
         run.take(message)
     declared.perform(model, node, taken)

@@ -29,6 +29,7 @@ from dscheck.checker.rules.instances import (
     STEPS,
     Instance,
     deliveries,
+    fair_batches,
     fixed_steps,
     mappings,
     questions,
@@ -95,6 +96,7 @@ class System:
         self._seed = seed
         self._exchanges: Exchanges | None = None
         self._deliverable: dict[Hashable, Message] = {}
+        self._fair_batches: set[Hashable] = set()
         self._onward: dict[tuple[Hashable, Known], int] = {}
         self._assigned_by: dict[Place, int] = {}
         self._add(fixed_steps(model))
@@ -290,6 +292,18 @@ class System:
             if delivery.identity not in self._deliverable:
                 self._deliverable[delivery.identity] = message
                 self._add(deliveries(self.model, delivery))
+
+    def add_batch_fairness(self) -> list[int]:
+        """Add the `fair_batches` of all messages sent so far, and return the new trees.
+
+        Call it after the search, whose counts and journal must not contain these steps.
+        """
+        first = len(self.instances)
+        for identity, message in self._deliverable.items():
+            if identity not in self._fair_batches:
+                self._fair_batches.add(identity)
+                self._add(fair_batches(self.model, self.encoding.network.delivery(message)))
+        return list(range(first, len(self.instances)))
 
     def _fault(self, raised: BaseException) -> int:
         told = format_exception_only(raised)  # unlike str, it never raises

@@ -59,6 +59,8 @@ def judge(
         bounded: whether a @bound cut off some runs; then `Judged.untested` is filled in.
     """
     trees = system.trees(*ENDINGS)
+    if system.trees(*NEED_FAIRNESS):
+        system.add_batch_fairness()
     ending = search.in_the_end(
         [(tree, system.instances[tree].kind) for tree in trees],
         [instance.fairness for instance in system.instances],

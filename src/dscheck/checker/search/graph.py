@@ -49,7 +49,8 @@ class StateGraph:
         for index in range(self._states):
             for tree, _, target in self._search.successors(index):
                 instance = self._system.instances[tree]
-                graph.add_edge(index, target, action=instance.name, label=instance.label())
+                if not instance.repeats_steps:
+                    graph.add_edge(index, target, action=instance.name, label=instance.label())
         return graph
 
     def _broken(self, state: State) -> Iterator[str]:

@@ -69,7 +69,8 @@ def _is_same(one: State, other: State) -> bool:
 def _at_the_end(system: System, path: Sequence[Numbers]) -> Iterator[Reason]:
     """What can still happen in the last state, and which faults no longer can."""
     (_, _, start), (_, _, end) = path[0], path[-1]
-    names = [system.instances[tree].label() for tree in possible(system, end)]
+    steps = (system.instances[tree] for tree in possible(system, end))
+    names = [step.label() for step in steps if not step.repeats_steps]
     more = f" and {len(names) - _FEW} others" if len(names) > _FEW else ""
     yield Reason("still possible there: " + (", ".join(names[:_FEW]) + more if names else "nothing"))
     before, now = system.view(start), system.view(end)
@@ -125,6 +126,7 @@ def has_no_way(system: System, tree: int, state: State) -> bool:
 def _is_fair(system: System, path: Sequence[Numbers]) -> bool:
     """Whether nothing that is weakly fair stays possible and is not done, nor anything strongly fair ever."""
     states = [state for _, _, state in path]
+    system.add_batch_fairness()
     can = [possible(system, state) for state in states[:-1] or states]
     pairs = list(pairwise(states))
     for tree in {tree for here in can for tree in here}:

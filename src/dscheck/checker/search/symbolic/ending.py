@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from dscheck._engine import Halted
 from dscheck.checker.notation.properties import ENDINGS
 from dscheck.checker.search import vacuity
-from dscheck.checker.search.ending import Judged
+from dscheck.checker.search.ending import NEED_FAIRNESS, Judged
 from dscheck.checker.search.symbolic.lasso import Staying
 from dscheck.checker.search.symbolic.paths import retake, way
 from dscheck.checker.traces.endings import is_still_endless, why
@@ -45,6 +45,9 @@ def judge(
     shown: dict[int, vacuity.Evidence] = {}
     fair = cache(partial(_on_fair_runs, reached))
     try:
+        if system.trees(*NEED_FAIRNESS) and (added := system.add_batch_fairness()):
+            questions.prepare(stops=False)
+            questions.fill(reached.expanded, added)
         questions.prepare(stops=False)
         for tree in list(left):
             asks = _stuck if system.instances[tree].kind == "recoverable" else _endless
