@@ -389,7 +389,7 @@ def test_time_is_a_limit() -> None:
 
     proof = prove(Paxos(), time=0.05)
     assert (proof.verdict, proof.stop, proof.exit_code) == (Verdict.UNDECIDED, "time", 3)
-    assert proof.sentence() == "Paxos is undecided: the time of 0.05 s was over"
+    assert proof.sentence() == "Paxos is undecided: the time of 50 ms was over"
 
 
 def test_memory_is_a_limit() -> None:

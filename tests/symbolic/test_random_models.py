@@ -44,7 +44,7 @@ def test_layers_agree_with_the_oracle_and_the_explicit_search(program: Program, 
     if answer.findings:
         check_finding(answer, result)
     else:
-        check_coverage(answer, result, True, any(map(build(program).declared, WATCHED)))
+        check_coverage(answer, result, set(), any(map(build(program).declared, WATCHED)))
 
 
 def unbounded(program: Program) -> Machine:

@@ -63,7 +63,7 @@ def warnings(result: Result) -> Iterator[str]:
         if result.untested_durable:
             yield (
                 f"no node crashes, so durable has no effect on {_first(result.untested_durable)}: "
-                'allow a crash with budget("crash", 1)'
+                "set a crash budget above 0"
             )
         if result.growing:
             yield (
