@@ -13,6 +13,7 @@ from collections.abc import Hashable, Iterable, Iterator, MutableSequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, cached_property
+from itertools import islice
 from typing import Any, ClassVar, NamedTuple, Self, cast
 
 from dscheck.checker.errors import ModelError
@@ -164,6 +165,14 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
                 yield self[at]
                 at += 1
 
+    def __reversed__(self) -> Iterator[Any]:
+        return self._backwards(len(self))  # as in Python, the start is fixed by the call
+
+    def _backwards(self, length: int) -> Iterator[Any]:
+        with suppress(IndexError):
+            for at in reversed(range(length)):
+                yield self[at]
+
     def extend(self, items: Iterable[Any]) -> None:
         """Append all items; nothing of this list is observed."""
         self._change("extend", self._items(items))
@@ -270,18 +279,28 @@ class TrackedDeque(TrackedSequence):
         self._change("extendleft", self._items(items))
 
     def __iter__(self) -> Iterator[Any]:
-        changed = self._changed
-        for item in super().__iter__():
-            yield item
-            if self._changed != changed:
-                raise ModelError(
-                    f"{self._place} changes while a loop goes through it, which Python refuses; "
-                    "loop over a copy, `for x in tuple(...)`"
-                )
+        return self._guarded(super().__iter__(), self._changed)
+
+    def __reversed__(self) -> Iterator[Any]:
+        length = len(self)
+        return islice(self._guarded(self._backwards(length), self._changed), length)
+
+    def _guarded(self, items: Iterator[Any], changed: int) -> Iterator[Any]:
+        """Yield the items as long as the deque is as it was when the iterator was made."""
+        while self._changed == changed:
+            try:
+                yield next(items)
+            except StopIteration:
+                return
+        raise ModelError(
+            f"{self._place} changes while a loop goes through it, which Python refuses; "
+            "loop over a copy, `for x in tuple(...)`"
+        )
 
     def _change(self, name: str, *arguments: Any) -> Any:
-        self._changed += 1
-        return super()._change(name, *arguments)
+        answer = super()._change(name, *arguments)
+        self._changed += name != "__setitem__"  # replacing an item disturbs no iterator
+        return answer
 
 
 class _Call:

@@ -145,14 +145,19 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
         return self._can_hold(element) and run.contains(self._collection, element)
 
     def __iter__(self) -> Iterator[Any]:
-        changes = self._changes
-        for member in self._run.members(self._collection):
+        return self._members(self._changes)
+
+    def _members(self, changes: int) -> Iterator[Any]:
+        """Yield the members as long as the set is as it was when the iterator was made."""
+        for member in self._run.members(self._collection) if self._changes == changes else ():
             yield member
             if self._changes != changes:
-                raise ModelError(
-                    f"{self._name} changes while a loop goes through it, which Python refuses; "
-                    "loop over a copy, `for x in set(...)`"
-                )
+                break
+        if self._changes != changes:
+            raise ModelError(
+                f"{self._name} changes while a loop goes through it, which Python refuses; "
+                "loop over a copy, `for x in set(...)`"
+            )
 
     def __len__(self) -> int:
         return self._run.size(self._collection)

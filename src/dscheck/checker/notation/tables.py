@@ -2,7 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Mapping, MutableMapping, MutableSequence, MutableSet
+from collections.abc import (
+    Hashable,
+    ItemsView,
+    Iterator,
+    KeysView,
+    Mapping,
+    MutableMapping,
+    MutableSequence,
+    MutableSet,
+    ValuesView,
+)
 from copy import copy
 from dataclasses import dataclass
 from typing import Any, NoReturn, Protocol, TypeVar, cast
@@ -62,6 +72,29 @@ class Entries(Protocol):
 
     def shown(self, owner: Any, value: Any, key: Hashable) -> Any:
         """What reading it gives where `value` was assigned."""
+
+
+class _Keys(KeysView[Any]):
+    """The keys of a table; like the views of a dict, these three are reversible."""
+
+    _mapping: Any
+
+    def __reversed__(self) -> Iterator[Any]:
+        return reversed(self._mapping)
+
+
+class _Values(ValuesView[Any]):
+    _mapping: Any
+
+    def __reversed__(self) -> Iterator[Any]:
+        return (self._mapping[key] for key in reversed(self._mapping))
+
+
+class _Items(ItemsView[Any, Any]):
+    _mapping: Any
+
+    def __reversed__(self) -> Iterator[Any]:
+        return ((key, self._mapping[key]) for key in reversed(self._mapping))
 
 
 class Table(NotAValue, MutableMapping[Any, Any]):
@@ -134,6 +167,18 @@ class Table(NotAValue, MutableMapping[Any, Any]):
 
     def __reversed__(self) -> Iterator[Any]:
         return iter([*self][::-1])
+
+    def keys(self) -> KeysView[Any]:
+        """A view of the keys."""
+        return _Keys(self)
+
+    def values(self) -> ValuesView[Any]:
+        """A live view of the entries."""
+        return _Values(self)
+
+    def items(self) -> ItemsView[Any, Any]:
+        """A live view of the keys with their entries."""
+        return _Items(self)
 
     def __len__(self) -> int:
         return len(self._owner.layout.keys(self._owner, self._variable))
