@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from typing import Any, NoReturn, Protocol, TypeVar, cast
 
 from dscheck.checker.errors import ModelError
+from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.held_objects import Builtin
 from dscheck.checker.notation.run import current_run, run_for
 from dscheck.checker.notation.values import NotAValue
@@ -54,7 +55,9 @@ def refuse_nested() -> NoReturn:
 
 
 def _apart(value: Any) -> Any:
-    """A copy of a set or list; other values cannot change, and nodes must stay the same objects."""
+    """A copy of a set or list, or the number in a counter; other values cannot change."""
+    if isinstance(value, Counter):
+        return value.value
     return copy(value) if isinstance(value, MutableSet | MutableSequence) else value
 
 
