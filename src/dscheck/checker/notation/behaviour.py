@@ -16,7 +16,7 @@ from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import WATCHED
-from dscheck.checker.notation.quantifiers import how_to_declare, universe
+from dscheck.checker.notation.quantifiers import how_to_declare, options
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -125,7 +125,7 @@ class Behaviour:
         where = _where(declared, name)
         if isinstance(annotation, type) and issubclass(annotation, Message):
             raise ModelError(f"{where} is a message; write `@receive` instead of `@{declared.kind}`")
-        members = universe(annotation, self._layout)
+        members = options(annotation, self._layout)
         if members is None:
             raise ModelError(f"{where}: {how_to_declare(annotation)}")
         return members
@@ -148,8 +148,8 @@ class Behaviour:
             )
         if takes_several:
             self._check_several(declared)
-            options = {**declared.options, "nodes": classes[0], "messages": classes[1]}
-            declared = replace(declared, options=options)
+            received = {"nodes": classes[0], "messages": classes[1]}
+            declared = replace(declared, options={**declared.options, **received})
         for node, message in product(*classes):
             other = self._handlers.setdefault((message, node), declared)
             if other is not declared:

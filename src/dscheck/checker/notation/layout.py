@@ -10,7 +10,7 @@ from dscheck.checker.notation import values
 from dscheck.checker.notation.annotations import annotation_of, resolve
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Budget
-from dscheck.checker.notation.quantifiers import how_to_declare, universe
+from dscheck.checker.notation.quantifiers import how_to_declare, options, universe
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.variables import SetVariable, TableVariable, Variable, variables_of
 
@@ -193,8 +193,8 @@ class Layout:
 
     def _table_keys(self, owner: Model | Node, name: str) -> tuple[Any, ...]:
         arguments = self._arguments(owner, name)
-        keys = universe(arguments[0], self) if arguments else None
         written = tuple(getattr(type(owner), name).declared)
+        keys = (universe if written else options)(arguments[0], self) if arguments else None
         if keys is None and not written:
             advice = how_to_declare(arguments[0]) if arguments else f"write `{name}: dict[Server, int] = ...`"
             raise ModelError(f"{type(owner).__name__}.{name}: a table needs all of its keys; {advice}")
