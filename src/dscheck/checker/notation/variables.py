@@ -216,6 +216,13 @@ class SequenceVariable(ObjectVariable):
     """A list or deque: one value, of which a run observes no more than it asks for."""
 
     def __init__(self, initial: list[Any] | deque[Any], durable: bool) -> None:
+        if nested := [item for item in initial if isinstance(item, list | deque | set | dict)]:
+            raise ModelError(
+                f"initial value of a variable: the item {values.show(nested[0])} can change in place, "
+                "unseen by the checker; declare a table, `x: dict[tuple[range(2), range(2)], int] = "
+                "var(each(0))` for a grid or `x: dict[range(2), list[int]] = var(each([0, 0]))` for rows "
+                "(or sets), or write tuples or frozensets as items and replace an item as a whole"
+            )
         super().__init__(items_of(initial, "initial value of a variable"), durable)
         self._tracked = TrackedDeque if isinstance(initial, deque) else TrackedList
 
