@@ -16,6 +16,22 @@ _AT_ONCE = (
     "runs at once and as a whole; write it without `yield`, `async` and `await`, "
     "as several actions if need be"
 )
+_STACKED = {
+    (outer, inner): f"decorators do not nest: write @{meant} alone, or two methods for two properties"
+    for outer, inner, meant in (
+        ("always", "eventually", "always_eventually"),
+        ("eventually", "always", "eventually_always"),
+        ("always", "sometimes", "recoverable"),
+        *(("always", kind, kind) for kind in ("always", "every_step", "leads_to", "recoverable")),
+        *(
+            (outer, kind, kind)
+            for outer in ("always", "eventually")
+            for kind in ("always_eventually", "eventually_always")
+        ),
+        ("eventually", "eventually", "eventually"),
+    )
+}
+"""Advice for one temporal operator above another, where a single decorator has that meaning."""
 
 
 @dataclass(frozen=True)
@@ -79,7 +95,8 @@ def mark(function: F, kind: str, **options: Any) -> F:
     if inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise ModelError(f"{function.__qualname__}: a method marked @{kind} {_AT_ONCE}")
     if (other := mark_of(function)) is not None:
-        raise ModelError(f"{function.__qualname__} is marked @{other.kind} and @{kind}; write two methods")
+        advice = _STACKED.get((kind, other.kind), "write two methods")
+        raise ModelError(f"{function.__qualname__} is marked @{other.kind} and @{kind}; {advice}")
     setattr(function, _MARK, Mark(kind, options))
     return function
 
