@@ -151,6 +151,8 @@ class Run(ABC):
 
 _UNFIT = re.compile(r"descriptor '(?P<method>\w+)' for '(?P<kind>\w+)' .* '(Tracked\w+|Table)' object")
 """What Python says of a built-in method called by its class, as in ``set.union(*s.known.values())``."""
+_NO_HEAP = re.compile(r"_?heap\w{1,20}\(\) argument (1 )?must be list, not Tracked")
+"""The error of a `heapq` function that is given a list variable."""
 _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
@@ -183,6 +185,11 @@ def running(run: Run) -> Iterator[Run]:
             raise ModelError(
                 f"{kind}.{method}(...) is given a variable of the model, which only looks like a {kind}; "
                 f"write {kind}.{method}(*map({kind}, ...)), or call the method of the variable itself"
+            ) from error
+        if _NO_HEAP.match(str(error)):
+            raise ModelError(
+                "heapq needs a built-in list, and is given a variable of the model; write "
+                "`heap = list(self.queue)`, call heapq on that, and assign `self.queue = heap`"
             ) from error
         raise
     finally:
