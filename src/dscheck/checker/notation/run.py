@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.errors import ModelError, Signal
 from dscheck.checker.notation.anatomy import Ranked
+from dscheck.checker.notation.caches import refuse_cached
 from dscheck.checker.notation.held_objects import Held, Where
 from dscheck.checker.notation.values import show
 
@@ -81,6 +82,9 @@ class Run(ABC):
 
     held: Held
     """The sets, lists, tables and counters that variables hold while it lasts."""
+
+    cached: Mapping[int, str] | None = None
+    """The cached functions that must not use it, by the id of their code."""
 
     def assign(self, where: Where, value: Any) -> None:
         """Make a variable hold another set, list, table or counter."""
@@ -168,6 +172,8 @@ def run_for(what: object) -> Run:
             f"{what} is only known while an action or property runs, for it differs from state to state; "
             "use it in setup, or in a method marked @action, @receive, @always, ..."
         )
+    if run.cached:
+        refuse_cached(run.cached, what)
     return run
 
 

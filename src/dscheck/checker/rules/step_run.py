@@ -7,16 +7,22 @@ and the engine learns with which tree to go on there.
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
+from enum import Enum
 from inspect import isroutine
-from typing import TYPE_CHECKING, Any, Final
+from types import CodeType, FunctionType, GeneratorType, MethodType, ModuleType
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from dscheck.checker.errors import ModelError, Signal
+from dscheck.checker.notation.anatomy import Single
 from dscheck.checker.notation.conditions import told
+from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.run import running
+from dscheck.checker.notation.values import NotAValue
 from dscheck.checker.rules.read_only_runs import ReadOnlyRun
 
 if TYPE_CHECKING:
@@ -26,6 +32,12 @@ if TYPE_CHECKING:
 
 FIRST_TREE: Final = 2
 """An answer from here on is so much more than the number of the tree to go on with."""
+
+_PLAIN = frozenset((type(None), bool, int, float, str, bytes))
+_COPIED_WHOLE = (NotAValue, Single, Message, Enum, type, ModuleType)
+_VIEWS: dict[type, Callable[[Any], Any]] = {
+    type(view({})): view for view in (dict.keys, dict.values, dict.items)
+}
 
 Answers = tuple[tuple[int, int], ...]
 
@@ -49,23 +61,68 @@ class Known:
         return replace(self, before=(*self.before, *path), is_after=True)
 
 
+class _EarlierRun(ReadOnlyRun):
+    """The run over the state before a step; it counts observations, also repeated ones."""
+
+    looks = 0
+
+    def _look(self, observation: Observation) -> int:
+        self.looks += 1
+        return super()._look(observation)
+
+
 class StepRun(ReadOnlyRun):
     """A run that looks at the state after a step, and by `before` at the one before it."""
 
     def __init__(self, encoding: Encoding, before: Ask, after: Ask, name: str) -> None:
         super().__init__(encoding, after, name)
-        self.earlier = ReadOnlyRun(encoding, before, name)
+        self.earlier = _EarlierRun(encoding, before, name)
+        self.looks_back: dict[CodeType, bool] = {}
+        """For each function that was given to `before`: whether it has read a variable."""
 
     def look_back(self, look: Callable[[], Any]) -> Any:
         """What `look` finds in the state before; sets and lists are copied, for they would change."""
+        if self.cached:
+            self.earlier.cached = self.cached
+        looks = self.earlier.looks
         with running(self.earlier):
-            found = look()
-            if isroutine(found) or isinstance(found, Iterator | Model):
-                raise ModelError(
-                    f"before(...) found {told(found)}, which would look at the state after the step; "
-                    "write tuple(...) around a generator, and a variable of the model for the model"
-                )
-            return deepcopy(found)
+            found = _detached(look())
+        if (code := getattr(look, "__code__", None)) and not self.looks_back.get(code):
+            self.looks_back[code] = self.earlier.looks > looks
+        return found
+
+
+def _detached(found: Any) -> Any:
+    """A deep copy of a result of `before`; anything in it that would read variables later is refused."""
+    if type(found) in _PLAIN:
+        return found
+    if isroutine(found) or isinstance(found, Iterator):
+        _refuse_lazy(found)
+    views: list[Any] = []
+    seen, todo = set(), [found]
+    while todo:
+        part = todo.pop()
+        if type(part) in _PLAIN or id(part) in seen or isinstance(part, _COPIED_WHOLE):
+            continue
+        seen.add(id(part))
+        is_local = isinstance(part, FunctionType) and "<locals>" in part.__qualname__
+        if is_local or isinstance(part, GeneratorType | MethodType | Model):
+            _refuse_lazy(part)
+        if type(part) in _VIEWS:
+            views.append(part)
+        if not isinstance(part, FunctionType):
+            todo += gc.get_referents(part)
+    copies: dict[int, Any] = {}
+    for view in reversed(views):  # Python cannot copy these itself
+        copies[id(view)] = _VIEWS[type(view)](deepcopy(dict(view.mapping), copies))
+    return deepcopy(found, copies)
+
+
+def _refuse_lazy(found: object) -> NoReturn:
+    raise ModelError(
+        f"before(...) found {told(found)}, which would look at the state after the step; "
+        "write tuple(...) around a generator, and a variable of the model for the model"
+    )
 
 
 class HalfRun(StepRun):
