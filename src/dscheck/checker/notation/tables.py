@@ -83,7 +83,7 @@ class _Keys(KeysView[Any]):
     _mapping: Any
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(self._mapping)
+        return (key for key in reversed(self._mapping))
 
 
 class _Values(ValuesView[Any]):

@@ -10,6 +10,7 @@ from typing import Any, TypeVar, cast
 
 from dscheck.checker.errors import ModelError
 from dscheck.checker.notation import values
+from dscheck.checker.notation.caches import refuse_cached
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.held_objects import Where
 from dscheck.checker.notation.run import Place, current_run, run_for
@@ -120,6 +121,8 @@ class ObjectVariable(Variable, ABC):
         run = current_run()
         if run is None:
             return self.own(owner, key)
+        if run.cached:
+            refuse_cached(run.cached, self._where(owner, key))
         return run.held.get(self._where(owner, key), lambda: self.own(owner, key))
 
     def set(self, owner: Any, value: Any, key: Hashable = None) -> None:
@@ -218,8 +221,9 @@ class SequenceVariable(ObjectVariable):
     def __init__(self, initial: list[Any] | deque[Any], durable: bool) -> None:
         if nested := [item for item in initial if isinstance(item, list | deque | set | dict)]:
             raise ModelError(
-                f"initial value of a variable: the item {values.show(nested[0])} can change in place, "
-                "unseen by the checker; declare a table, `x: dict[tuple[range(2), range(2)], int] = "
+                f"initial value of a variable: the item {values.show(nested[0])} is a "
+                f"{type(nested[0]).__name__}, which can change in place, unseen by the checker; "
+                "declare a table, `x: dict[tuple[range(2), range(2)], int] = "
                 "var(each(0))` for a grid or `x: dict[range(2), list[int]] = var(each([0, 0]))` for rows "
                 "(or sets), or write tuples or frozensets as items and replace an item as a whole"
             )

@@ -9,7 +9,7 @@ from itertools import groupby
 from operator import itemgetter
 from time import monotonic
 from traceback import format_exception_only
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from dscheck._engine import Contradiction, Rules
 from dscheck.checker.errors import ModelError, theirs
@@ -40,6 +40,7 @@ from dscheck.checker.rules.occurrence import Occurrence
 from dscheck.checker.rules.read_only_runs import Mapping, ReadOnlyRun
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.step_run import FIRST_TREE, Elsewhere, HalfRun, Known, StepRun
+from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.tracked_run import Ask, Diverged, TrackedRun, answers_of
 
 if TYPE_CHECKING:
@@ -72,9 +73,14 @@ class System:
         properties: Collection[str] | None = None,
         seed: int = 0,
         only: Callable[[Instance], bool] | None = None,
+        surroundings: Surroundings | None = None,
     ) -> None:
-        """`only` says which steps there are, for a search of a part of the model's behaviours."""
+        """`only` says which steps there are, for a search of a part of the model's behaviours.
+
+        With `surroundings`, runs are watched for caches, randomness and changes outside the state.
+        """
         self.model = model
+        self.surroundings = surroundings
         self._only = only
         self.rules = Rules()
         selected = _select(model, properties)
@@ -157,7 +163,8 @@ class System:
             )
         with theirs(declared):
             spec = declared.options["spec"](self.model)
-        self.spec = System(spec, properties=(), seed=self._seed)
+        surroundings = self.surroundings and Surroundings(spec)
+        self.spec = System(spec, properties=(), seed=self._seed, surroundings=surroundings)
         if any(self.spec.encoding.default):
             raise ModelError(
                 f"{declared}: a set of {self.spec.model} is declared with members, and a mapping starts from "
@@ -198,7 +205,7 @@ class System:
         except Contradiction as found:
             _, _, remembered, now = found.args
             what = difference(self.encoding.slots, remembered, now)
-            raise hidden_state(self.instances[tree], what) from None
+            raise hidden_state(self.instances[tree], what, self.surroundings) from None
 
     # -- runs
 
@@ -216,8 +223,18 @@ class System:
 
     def run(self, tree: int, ask: Ask, picks: Sequence[int]) -> Footprint:
         """Run an instance on whatever state answers its observations."""
-        instance = self.instances[tree]
+        instance, surroundings = self.instances[tree], self.surroundings
         run = self._new_run(instance, ask, picks)
+        if surroundings is None:
+            return self._perform(tree, run, picks)
+        if surroundings.cached:
+            run.cached = surroundings.cached
+        if instance.known is not None:
+            cast(StepRun, run).looks_back = surroundings.looks_back
+        return surroundings.watch(instance, self._perform, tree, run, picks)
+
+    def _perform(self, tree: int, run: TrackedRun | Mapping, picks: Sequence[int]) -> Footprint:
+        instance = self.instances[tree]
         record = run.observer
         result, error, leaf, effects = None, None, DISABLED, NOTHING
         try:
@@ -228,7 +245,7 @@ class System:
         except Elsewhere:
             leaf = FIRST_TREE + self._go_on(instance, record.path)
         except Diverged as diverged:
-            raise hidden_state(instance, str(diverged)) from None
+            raise hidden_state(instance, str(diverged), self.surroundings) from None
         except (ModelError, KeyboardInterrupt):
             raise
         except BaseException as raised:  # SystemExit, too: it would end dscheck, as if the model held

@@ -18,6 +18,7 @@ from dscheck.checker.interrupts import LimitReached, interruptible, limited
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.resources import default_memory, default_workers
+from dscheck.checker.rules.surroundings import Surroundings, prepared
 from dscheck.checker.rules.system import System
 from dscheck.checker.search import ending
 from dscheck.checker.search.accounting import account_of, untested_durable
@@ -161,10 +162,16 @@ class _Exploration:
         self._started = monotonic()
         self._model, self._request, self._workers = model, request, workers
         self._checkpoint, self._crew = checkpoint, crew
+        self._surroundings = prepared.get() or Surroundings(model)
 
     def _forget(self) -> None:
         """Begin without any footprints."""
-        self._system = System(self._model, properties=self._request.properties, seed=self._request.seed)
+        self._system = System(
+            self._model,
+            properties=self._request.properties,
+            seed=self._request.seed,
+            surroundings=self._surroundings,
+        )
 
     def _prepare(self) -> None:
         """Make a new search, with exchanges if there are some.

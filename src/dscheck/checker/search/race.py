@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.amounts import plural
 from dscheck.checker.interrupts import LimitReached, interrupt, limited
+from dscheck.checker.rules.surroundings import Surroundings, prepared
 from dscheck.checker.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -121,7 +122,10 @@ def race(model: Model, request: Request, explore: Explore, progress: Progress | 
 
 
 def _runner(model: Model, request: Request, explore: Explore, done: SimpleQueue[_Runner]) -> _Runner:
+    surroundings = Surroundings(model)
+
     def run(told: Progress) -> Result:
+        prepared.set(surroundings)
         return explore(model, request, told)
 
     return _Runner(request.engine, run, done)

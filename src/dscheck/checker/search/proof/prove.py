@@ -13,6 +13,7 @@ from dscheck.checker.interrupts import LimitReached, interruptible, limited
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import AIDS, ENDINGS, WATCHED
 from dscheck.checker.resources import default_memory
+from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.accounting import bounds, zero_budgets
 from dscheck.checker.search.counterexample import show
@@ -94,6 +95,7 @@ class _Attempt:
         self._properties = _properties(model, request.properties)
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped: list[str] = []
+        self._surroundings = Surroundings(model)
         self._tally = Tally()
         self._calls = self._audited = 0
         self._base: BoundedSearch | None = None
@@ -103,7 +105,9 @@ class _Attempt:
 
     def _prepare(self) -> None:
         """The rules of the properties that are left."""
-        self._system = System(self._model, properties=[*self._properties, *self._lemmas])
+        self._system = System(
+            self._model, properties=[*self._properties, *self._lemmas], surroundings=self._surroundings
+        )
         self._knowledge = KnownFootprints(self._system)
         self._is_prepared = True
 

@@ -1,0 +1,253 @@
+"""State outside the variables is refused; caches, generators and logs that do no harm are not."""
+
+from __future__ import annotations
+
+import collections
+import functools
+import heapq
+import itertools
+import os
+import random
+import secrets
+import time
+import uuid
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cache, cached_property, lru_cache
+from types import SimpleNamespace
+
+import pytest
+
+from dscheck import HiddenState, Message, Model, Node, action, always, explore, prove, require, var
+
+
+class Server(Node):
+    votes: int = var(0)
+
+    @cached_property
+    def has_quorum(self):
+        return self.votes >= 2
+
+    @cache  # noqa: B019
+    def has_won(self):
+        return self.counted() >= 2
+
+    def counted(self):
+        return self.votes
+
+    @cached_property
+    def others(self):
+        return tuple(self.peers)
+
+
+class Ballot(Message):
+    @cached_property
+    def is_won(self):
+        return self.dst.votes >= 2
+
+
+def model(make=lambda: None, step=lambda m, s: None, wrong=lambda m, s: False):
+    """Two servers count to 2; `make` runs in setup, `step` in the action, `wrong` in the property."""
+
+    class Election(Model):
+        def setup(self):
+            self.make(Server, 2, "s")
+            self.thing = make()
+
+        @action
+        def count(self, s: Server):
+            require(s.votes < 2)
+            s.votes += 1
+            step(self, s)
+
+        @always
+        def fine(self, s: Server):
+            return not (s.votes and wrong(self, s)) or s.votes < 0
+
+    return Election()
+
+
+CHECKS = {
+    "explicit": lambda m: explore(m, deadlock=False, engine="explicit"),
+    "symbolic": lambda m: explore(m, deadlock=False, engine="symbolic"),
+    "auto": lambda m: explore(m, deadlock=False, engine="auto"),
+    "walks": lambda m: explore(m, deadlock=False, walks=20),
+    "prove": prove,
+}
+
+
+@pytest.fixture(params=CHECKS)
+def check(request):
+    return CHECKS[request.param]
+
+
+@lru_cache(maxsize=8)
+def has_won(s):
+    return s.votes >= 2
+
+
+@functools.cache
+def ballot(s):
+    return Ballot(dst=s)
+
+
+def memoized(function):
+    memo = {}
+
+    def wrapper(s):
+        if s not in memo:
+            memo[s] = function(s)
+        return memo[s]
+
+    return wrapper
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        lambda m, s: s.has_quorum,
+        lambda m, s: s.has_won(),
+        lambda m, s: has_won(s),
+        lambda m, s: ballot(s).is_won,
+    ],
+)
+def test_cache_that_reads_a_variable_is_refused(check, wrong):
+    with pytest.raises(HiddenState, match=r"is cached and uses s\d\.votes .*line \d+.*@property"):
+        check(model(wrong=wrong))
+
+
+def test_hand_made_memo_that_reads_a_variable_is_refused():
+    won = memoized(lambda s: s.votes >= 2)
+    with pytest.raises(HiddenState, match="changed memo"):
+        explore(model(wrong=lambda m, s: won(s)), deadlock=False)
+
+
+@dataclass
+class Account:
+    overdrawn: bool = False
+    entries: list = field(default_factory=list)
+
+
+@dataclass(slots=True)
+class Slotted:
+    flag: bool = False
+
+
+CHANGES = {
+    "attribute": (Account, lambda it: setattr(it, "overdrawn", True)),
+    "slot": (Slotted, lambda it: setattr(it, "flag", True)),
+    "list in an object": (Account, lambda it: it.entries.append(1)),
+    "set in a tuple": (lambda: (set(),), lambda it: it[0].add(1)),
+    "object in a dict": (lambda: {1: Account()}, lambda it: setattr(it[1], "overdrawn", True)),
+    "deque": (collections.deque, lambda it: it.append(1)),
+    "Counter": (collections.Counter, lambda it: it.update("a")),
+    "namespace": (lambda: SimpleNamespace(x=0), lambda it: setattr(it, "x", 1)),
+    "bytearray": (lambda: bytearray(1), lambda it: it.__setitem__(0, 1)),
+    "heap": (list, lambda it: heapq.heappush(it, 1)),
+    "count": (itertools.count, next),
+    "cycle": (lambda: itertools.cycle("ab"), next),
+    "iterator": (lambda: iter(range(10**6)), next),
+    "generator": (lambda: (n for n in range(10**6)), next),
+}
+
+
+@pytest.mark.parametrize("kind", CHANGES)
+def test_change_of_an_object_of_setup_is_refused(kind):
+    make, change = CHANGES[kind]
+    with pytest.raises(HiddenState, match=r"count\(s\d\) .* changes Election\.thing.*var\("):
+        explore(model(make, lambda m, s: change(m.thing)), deadlock=False)
+
+
+def test_change_is_refused_by_every_engine(check):
+    with pytest.raises(HiddenState, match="overdrawn"):
+        check(model(Account, lambda m, s: setattr(m.thing, "overdrawn", s.votes == 2)))
+
+
+def test_idempotent_changes_that_a_property_reads_are_refused():
+    seen = set()
+    for step, wrong in [
+        (lambda m, s: seen.add(s.votes), lambda m, s: 2 in seen and s.votes == 1),
+        (lambda m, s: m.thing.update({s.votes: 1}), lambda m, s: 2 in m.thing and s.votes == 1),
+        (
+            lambda m, s: s.votes == 2 and setattr(type(m), "won", 1),
+            lambda m, s: s.votes == 1 and hasattr(m, "won"),
+        ),
+    ]:
+        with pytest.raises(HiddenState, match="has changed"):
+            explore(model(collections.OrderedDict, step, wrong), deadlock=False)
+
+
+def imported_late():
+    from random import randrange
+
+    return randrange(9)
+
+
+DRAWS = {
+    "function": lambda m, s: random.random(),
+    "rare": lambda m, s: s.votes == 2 and random.choice((1, 2)),
+    "instance": lambda m, s: m.thing.random(),
+    "unseeded": lambda m, s: random.Random().random(),
+    "import": lambda m, s: imported_late(),
+    "uuid": lambda m, s: uuid.uuid4(),
+    "secrets": lambda m, s: secrets.token_hex(),
+    "urandom": lambda m, s: os.urandom(1),
+    "time": lambda m, s: time.time(),
+    "datetime": lambda m, s: datetime.now(),
+}
+
+
+@pytest.mark.parametrize("source", DRAWS)
+def test_randomness_and_clocks_are_refused(source):
+    with pytest.raises(HiddenState, match=r"count\(s\d\).*(random number|clock).*choose\("):
+        explore(model(lambda: random.Random(1), DRAWS[source]), deadlock=False)
+
+
+def test_randomness_is_refused_by_every_engine(check):
+    with pytest.raises(HiddenState, match="random number"):
+        check(model(step=DRAWS["function"]))
+
+
+def test_numpy_randomness_is_refused():
+    np = pytest.importorskip("numpy")
+    for step in (
+        lambda m, s: np.random.rand(),
+        DRAWS["instance"],
+        lambda m, s: np.random.default_rng().random(),
+    ):
+        with pytest.raises(HiddenState, match="random number"):
+            explore(model(lambda: np.random.default_rng(1), step), deadlock=False)
+
+
+@cache
+def majority(votes):
+    return votes // 2 + 1
+
+
+class Lazy:
+    def __init__(self):
+        self.size = None
+
+    def get(self):
+        if self.size is None:
+            self.size = 3
+        return self.size
+
+
+def test_harmless_caches_generators_and_logs_are_allowed(check):
+    log, double = [], memoized(lambda n: 2 * n)
+
+    def step(m, s):
+        log.append(s.votes)
+        generator, lazy, defaults, _ = m.thing
+        assert generator
+        assert (lazy.get(), defaults[s], majority(s.votes) > 0, len(s.others)) == (3, 0, True, 1)
+        assert double(s.votes) == 2 * s.votes
+        assert random.Random(7).random() < 1
+
+    def make():
+        generator = random.Random(1)
+        return generator, Lazy(), collections.defaultdict(int), generator.random()
+
+    assert check(model(make, step)).verdict == check(model()).verdict
+    assert log
