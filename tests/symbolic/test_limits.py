@@ -193,16 +193,17 @@ def test_hidden_state(layers: bool) -> None:
         explore(Global(), engine="symbolic", layers=layers)
 
 
+LOOKS: list[Climber] = []
+
+
 class Restless(Ladder):
     """Behind the states that the warm-up sees, it looks at something else from one run to the next."""
 
-    runs = 0
-
     @action
     def look(self, c: Climber) -> None:
-        type(self).runs += 1
+        LOOKS.append(c)
         require(c.height > 1)
-        require(self.all(Climber)[self.runs % 2].height == 9)
+        require(self.all(Climber)[len(LOOKS) % 2].height == 9)
 
 
 @WAYS
