@@ -151,7 +151,7 @@ def test_the_corpus() -> None:
 @pytest.mark.parametrize(
     ("operations", "verdict"),
     [
-        ([("add", "x", 2, True), ("add", "x", 2, True)], "holds"),
+        ([("add", "x", 2, True), ("add", "x", 2, True)], "undecided"),
         (
             [("add", "x", 2, True), ("add", "x", 2, True), ("add", "y", 2, True), ("add", "y", 2, False)],
             "violated",

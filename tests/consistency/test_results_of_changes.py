@@ -85,7 +85,7 @@ def test_a_payment_has_one_receipt_however_often_it_is_asked_for() -> None:
 def test_two_answers_to_the_only_payment_may_be_receipts_or_words() -> None:
     """`created` and `duplicate` are right, and `ch_1` and `ch_2` are not: nobody can tell."""
     told = verify(recorded([("pay", ("order 7", 100), "ch_1"), ("pay", ("order 7", 100), "ch_2")]))
-    assert told.verdict is Verdict.HOLDS
+    assert told.verdict is Verdict.UNDECIDED
     assert "if ch_1 and ch_2 are receipts, order 7 was paid twice" in told.warnings[0]
 
 
@@ -145,7 +145,9 @@ def test_what_is_not_looked_at_is_said(function: str, argument: Any, result: Any
         ([1, 2, 3], Verdict.HOLDS, ""),
         ([1, 2, 2], Verdict.VIOLATED, "counter's number after them"),
         ([1, 2, 1], Verdict.VIOLATED, "counter's number after them"),
-        ([1, 2, 4], Verdict.HOLDS, "not looked at"),
+        ([1, 2, 4], Verdict.UNDECIDED, "not looked at"),  # an increment may have been applied twice
+        ([1, 2, 2, 9], Verdict.UNDECIDED, "not looked at"),
+        ([17, 18, 18], Verdict.UNDECIDED, "not looked at"),
         ([0, 1, 2], Verdict.HOLDS, "counter's number before them"),
         ([1, 1, 1], Verdict.HOLDS, "not looked at"),  # rows that were changed
         ([17, 19, 24], Verdict.HOLDS, "not looked at"),  # revisions of a store
@@ -177,7 +179,7 @@ def test_whatever_increments_answer_a_right_counter_is_right(answer: str) -> Non
                 into.respond(rows[row], told[row][2])
             else:
                 rows[row] = into.invoke(row, *told[row][:2])
-        assert verify(into.build(), model="counter").verdict is Verdict.HOLDS
+        assert verify(into.build(), model="counter", allow_vacuous=answer == "revision")
 
 
 def test_what_a_counter_answers_counts_key_by_key() -> None:
@@ -215,9 +217,19 @@ def test_true_says_that_something_was_new_where_false_occurs(change: str, argume
     """Some clients record whether a request succeeded, others what the system answered."""
     twice = [(change, argument, True), (change, argument, True)]
     found = verify(recorded(twice))
-    assert found.verdict is Verdict.HOLDS
+    assert found.verdict is Verdict.UNDECIDED
+    assert f"results of {change}" in found.sentence()
     assert f"{change} never gave false" in found.warnings[0]
+    assert verify(recorded(twice), allow_vacuous=True)
     assert verify(recorded([*twice, (change, argument, False)])).verdict is Verdict.VIOLATED
+
+
+def test_session_guarantees_of_sets_doubt_true_only_where_it_matters() -> None:
+    def verdict(*elements: int) -> Verdict:
+        done = [*(("add", one, True) for one in elements), ("read", None, frozenset(elements))]
+        return verify(recorded(done), consistency=["read-your-writes"]).verdict
+
+    assert (verdict(1, 2), verdict(1, 1)) == (Verdict.HOLDS, Verdict.UNDECIDED)
 
 
 def test_a_cas_that_succeeded_did() -> None:

@@ -213,7 +213,7 @@ def test_a_long_reason_is_a_cycle() -> None:
 def test_answers_of_additions() -> None:
     """`true` says that an element is new only where something else is said, too."""
     twice = [add("a", 1, True), add("a", 1, True)]
-    assert judged("read-your-writes", *twice).verdict is Verdict.HOLDS
+    assert judged("read-your-writes", *twice).verdict is Verdict.UNDECIDED
     assert judged("read-your-writes", *twice, add("a", 1, False)).verdict is Verdict.VIOLATED
     assert judged("read-your-writes", add("a", 1, "OK"), read("a", 1)).verdict is Verdict.HOLDS
 

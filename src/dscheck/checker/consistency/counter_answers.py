@@ -8,6 +8,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.account import Account, Guess, Omission
 from dscheck.checker.consistency.linearizability.near_linear import given_out
 from dscheck.checker.specifications.counter import CHANGES
 from dscheck.checker.specifications.numbers import is_number
@@ -29,16 +30,34 @@ def are_numbers(history: History, rows: Codes) -> bool:
     It is if the counter can have had each of these numbers by then, and they do not only say how many rows
     were changed, or by how much.
     """
+    possible = _possible(history, rows)
+    return possible is not None and bool(possible.all())
+
+
+def may_be_wrong_numbers(history: History, rows: Codes) -> bool:
+    """Whether results that fail `are_numbers` may come from a faulty counter, and not be revisions.
+
+    They may if some of them fit the counter, or if one key returned the same number twice.
+    """
+    possible = _possible(history, rows)
+    if possible is None:
+        return False
+    distinct = np.unique(np.stack([history.key[rows], history.result[rows]], 1), axis=0)
+    return bool(possible.any()) or len(distinct) < len(rows)
+
+
+def _possible(history: History, rows: Codes) -> npt.NDArray[np.bool_] | None:
+    """Return which results the counter can have reached; None if they are no values of a counter at all."""
     told = _values(history, history.result[rows])
     if not all(map(is_number, told)) or set(told) <= {0, 1}:
-        return False
+        return None
     results, amounts = np.array(told, np.float64), _amounts(history)
     if (results == np.abs(amounts[rows])).all():
-        return False
+        return None
     below, above = _reach(history, amounts, rows)
     start = float(history.hints.get("initial") or 0)
-    possible = (start + below <= results) & (results <= start + above)
-    return bool(possible.all())
+    possible: npt.NDArray[np.bool_] = (start + below <= results) & (results <= start + above)
+    return possible
 
 
 def _reach(history: History, amounts: _Amounts, rows: Codes) -> tuple[_Amounts, _Amounts]:
@@ -66,7 +85,8 @@ def as_numbers_before(history: History) -> History:
         amount = 1 if operation.argument is None else operation.argument
         argument[row] = history.values.code(-amount if operation.function == "dec" else amount)
     function[changes] = len(names) - 1
-    return replace(history, functions=names, function=function, argument=argument)
+    account = history.account + Account(guesses=(Guess("results of changes", "the value before"),))
+    return replace(history, functions=names, function=function, argument=argument, account=account)
 
 
 def may_be_revisions(history: History) -> bool:
@@ -78,7 +98,16 @@ def may_be_revisions(history: History) -> bool:
 
 def without_numbers(history: History) -> History:
     """The history if what changes gave says nothing."""
-    return replace(history, result=np.where(answered(history), NIL, history.result))
+    changes = answered(history)
+    doubt = Omission(
+        "results of changes",
+        int(changes.sum()),
+        "they are wrong as values of the counter, but may be revisions of the store",
+        "record null if they are revisions; if they are the new value, call the function add_and_get",
+        may_hide_violation=True,
+    )
+    account = history.account + Account(left_out=(doubt,))
+    return replace(history, result=np.where(changes, NIL, history.result), account=account)
 
 
 def answered(history: History) -> npt.NDArray[np.bool_]:

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from dscheck.checker.account import Account, Guess
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS
 from dscheck.checker.specifications.equality import same
@@ -22,6 +23,9 @@ def with_initial_value(history: History, specification: Specification) -> tuple[
     said = history.hints.get("initial")
     start = _start(specification, said)
     _check_keys(history, specification, start)
+    if specification.name == "bank" and start is None:
+        inferred = Account(guesses=(Guess("initial", "any balances that fit the reads"),))
+        history = replace(history, account=history.account + inferred)
     if same(start, said):
         return history, ()
     told = (

@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
 from dscheck.checker import aliases
+from dscheck.checker.account import Account
 from dscheck.checker.verdict import Verdict
 
 
@@ -92,11 +93,22 @@ class Judgement:
     measures: Mapping[str, Any] = field(default_factory=dict)
     """Numbers that belong to it: staleness quantiles, versions, ..."""
     seconds: float = 0.0
+    account: Account = field(default_factory=Account)
+    """The guesses, omissions and doubts of this check; a `Verification` adds them to its own account."""
 
     def to_json(self) -> dict[str, Any]:
         """As plain data; `promise` is what the format has called the level from its first version on."""
         data = {**asdict(self), "verdict": str(self.verdict), "measures": dict(self.measures)}
+        del data["account"]
         return {"promise": data.pop("level"), **data}
+
+
+def with_accounts(account: Account, judgements: Iterable[Judgement]) -> Account:
+    """Add the accounts of these judgements; several levels may report the same omission."""
+    for judged in judgements:
+        new = tuple(one for one in judged.account.left_out if one not in account.left_out)
+        account += replace(judged.account, left_out=new, exercised=())
+    return account
 
 
 def undecided_if_violated(judged: Judgement, why: str) -> Judgement:

@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.account import Account, Guess
 from dscheck.checker.consistency.operation_texts import value_text
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS
 from dscheck.checker.specifications.specification import Specification
@@ -70,7 +71,8 @@ def with_objects(history: History, specification: Specification) -> tuple[Histor
         what = f"{function} takes no argument, and here it has {said}"
         raise HistoryError(what, file=history.name, line=int(history.line[row]), fix=_FIX)
     told = f"what {function} has for an argument, such as {said}, is taken for the key"
-    return replace(history, key=keys, argument=arguments), (told,)
+    account = history.account + Account(guesses=(Guess("key", "the argument"),))
+    return replace(history, key=keys, argument=arguments, account=account), (told,)
 
 
 def _are_texts(history: History, codes: Codes) -> npt.NDArray[np.bool_]:

@@ -14,7 +14,8 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.checker.consistency.counter_answers import are_numbers
+from dscheck.checker.account import Account, Guess, Omission
+from dscheck.checker.consistency.counter_answers import are_numbers, may_be_wrong_numbers
 from dscheck.checker.consistency.operation_texts import value_text
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS
 from dscheck.checker.specifications.specification import Specification
@@ -97,7 +98,7 @@ def with_clear_results(history: History, specification: Specification) -> tuple[
     if type(specification) is not SPECIFICATIONS.get(specification.name):
         return history, ()
     answers = ANSWERS.get(specification.name, {})
-    result, told = history.result.copy(), []
+    result, told, left_out = history.result.copy(), [], []
     for function in history.functions:
         rows = np.flatnonzero(history.calls(function) & (history.outcome == OK) & (result != NIL))
         if function == "pay":
@@ -133,7 +134,22 @@ def with_clear_results(history: History, specification: Specification) -> tuple[
             hint = _COUNTERS if specification.name == "counter" else ""
             hint = _second_receipt(history, rows) if function == "pay" else hint
             told.append(f"results of {function}, such as {value_text(passed[0])}, are not looked at{hint}")
-    return replace(history, result=result), tuple(told)
+            left_out.append(_unchecked_results(history, specification.name, function, rows))
+    account = history.account + Account(left_out=tuple(left_out))
+    return replace(history, result=result, account=account), tuple(told)
+
+
+def _unchecked_results(history: History, datatype: str, function: str, rows: Codes) -> Omission:
+    """Describe results that are read as acknowledgements, and whether they suggest a violation."""
+    suspicion = ""
+    if datatype == "counter" and may_be_wrong_numbers(history, rows):
+        suspicion = "they look like values of the counter, but not all of them fit"
+    elif function == "pay" and _are_unshared(history, rows):
+        suspicion = _second_receipt(history, rows).removeprefix("; ")
+    if not suspicion:
+        return Omission(f"results of {function}", len(rows), "read as acknowledgements")
+    remedy = "record null if they only acknowledge the call" + _COUNTERS * (datatype == "counter")
+    return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
 
 
 class Elsewhere(dict[str, list[object]]):
@@ -148,11 +164,13 @@ def _elsewhere(history: History, function: str) -> list[Any]:
 
 def are_receipts(history: History, rows: Codes) -> bool:
     """Whether what payments gave says which payment it was: no two of them got the same."""
+    return _are_unshared(history, rows) and len({payment for payment, _ in _answers(history, rows)}) > 1
+
+
+def _are_unshared(history: History, rows: Codes) -> bool:
+    """Whether no two payments returned the same value."""
     whose: dict[int, int] = {}
-    return (
-        all(whose.setdefault(told, payment) == payment for payment, told in _answers(history, rows))
-        and len({*whose.values()}) > 1
-    )
+    return all(whose.setdefault(told, payment) == payment for payment, told in _answers(history, rows))
 
 
 def _second_receipt(history: History, rows: Codes) -> str:
@@ -191,13 +209,13 @@ def with_true_as_done(
     """The history if `true` may say no more than that a change was done, and what its user should be told.
     None where `true` certainly says that something was new, as `false` occurs, too.
 
-    `history` is as `with_clear_results` gives it.
+    `history` is as `with_clear_results` gives it.  The new account says that this may hide a violation.
     """
     if type(specification) is not SPECIFICATIONS.get(specification.name):
         return None
     answers = ANSWERS.get(specification.name, {})
     yes, no = history.values.code(True), (history.values.code(False), 0)
-    result, told = history.result.copy(), []
+    result, told, account = history.result.copy(), [], history.account
     for function in history.functions:
         rows = history.calls(function) & (history.outcome == OK)
         says_yes = rows & (result == yes)
@@ -206,7 +224,16 @@ def with_true_as_done(
         if answers.get(function) in _TELL_CHANGES and says_yes.any() and not says_no:
             result[says_yes] = NIL
             told.append(f"{function} never gave false, so true is taken to say only that it was done")
-    return (replace(history, result=result), tuple(told)) if told else None
+            doubt = Omission(
+                f"results of {function}",
+                int(says_yes.sum()),
+                "all are true, which is a violation if true means that the call changed something",
+                "record null if they only acknowledge the call",
+                may_hide_violation=True,
+            )
+            guess = Guess(f"true from {function}", "done")
+            account += Account(guesses=(guess,), left_out=(doubt,))
+    return (replace(history, result=result, account=account), tuple(told)) if told else None
 
 
 def meaning(value: Any, answer: Answer) -> Any:

@@ -11,7 +11,7 @@ from dscheck.checker import aliases
 from dscheck.checker.account import Account
 from dscheck.checker.consistency import terminal
 from dscheck.checker.consistency.exercise import account_of
-from dscheck.checker.consistency.judgement import Judgement, not_judged, undecided_if_holds
+from dscheck.checker.consistency.judgement import Judgement, not_judged, undecided_if_holds, with_accounts
 from dscheck.checker.consistency.levels import implied, resolve
 from dscheck.checker.line import Line
 from dscheck.checker.outcome import Outcome
@@ -57,6 +57,7 @@ class Verification(Outcome):
         if not self.account.exercised and not self.cut:
             derived = account_of(self.history, self.datatype) + self.account
             object.__setattr__(self, "account", derived)
+        object.__setattr__(self, "account", with_accounts(self.account, self.judgements))
         if self.account.verdict(complete=True) is not Verdict.HOLDS:
             doubted = tuple(undecided_if_holds(one, self.account.obstacle) for one in self.judgements)
             object.__setattr__(self, "judgements", doubted)

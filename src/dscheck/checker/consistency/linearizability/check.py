@@ -122,8 +122,8 @@ def _unless_reentrant(judged: Judgement, history: History, clock: Clock) -> Judg
 def _judged(history: History, specification: Specification, level: str, limits: Limits) -> Judgement:
     table = table_of(specification)
     if level == "linearizable":
-        return realtime.judge(history, table, limits)
-    return sequential.judge(history, table, level, limits)
+        return replace(realtime.judge(history, table, limits), account=history.account)
+    return replace(sequential.judge(history, table, level, limits), account=history.account)
 
 
 def forget(specification: Specification) -> None:

@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory, gettempdir
 from time import perf_counter
 from typing import Any, Final
 
-from dscheck.checker.account import Account, Exercise
+from dscheck.checker.account import Account, Exercise, Omission
 from dscheck.checker.amounts import plural
 from dscheck.checker.cluster import Cluster, connected
 from dscheck.checker.consistency.exercise import account_of
@@ -85,6 +85,17 @@ def verify_in_pieces(
 def weights(memory: int | None) -> tuple[int, int]:
     """What a piece usually weighs, which leaves room for a search; and what at most."""
     return max((memory or _MEMORY) // 4, 1), memory or _MEMORY
+
+
+def _summed(accounts: Sequence[Account]) -> Account:
+    """Merge the guesses of the pieces, and add up the counts of equal omissions."""
+    counts = Counter[Omission]()
+    for one in (one for account in accounts for one in account.left_out):
+        counts[replace(one, count=0)] += one.count
+    return Account(
+        guesses=tuple(dict.fromkeys(guess for account in accounts for guess in account.guesses)),
+        left_out=tuple(replace(one, count=count) for one, count in counts.items()),
+    )
 
 
 @contextmanager
@@ -183,6 +194,7 @@ class _Tally:
             vacuous=vacuous,
             interrupted=self.stopped == INTERRUPTED,
             measures={"keys": keys, "broken keys": broken, "pieces": len(each)},
+            account=_summed([one.account for one in each]),
         )
 
     def _keys(self) -> tuple[int, int]:

@@ -19,6 +19,7 @@ from dscheck.checker.consistency.judgement import (
     Witness,
     not_judged,
     stop_reason,
+    with_accounts,
 )
 from dscheck.checker.consistency.results import with_true_as_done
 from dscheck.checker.consistency.sessions import by_linearizability, parameters
@@ -51,7 +52,21 @@ def check(
     Raises DscheckError for levels that are not about sets, and for histories that are not.
     """
     clock = Clock(limits)
-    history, told = with_true_as_done(history, Set()) or (history, ())
+    found = _judged(history, levels, implications, clock)
+    not_kept = [name for name, one in zip(levels, found, strict=True) if one.verdict is not Verdict.HOLDS]
+    if not not_kept or (milder := with_true_as_done(history, Set())) is None:
+        return found
+    again = dict(zip(not_kept, _judged(milder[0], not_kept, implications, clock), strict=True))
+    return [
+        replace(again[name], warnings=(*milder[1], *again[name].warnings)) if name in again else one
+        for name, one in zip(levels, found, strict=True)
+    ]
+
+
+def _judged(
+    history: History, levels: Sequence[str], implications: Implications, clock: Clock
+) -> list[Judgement]:
+    """Check the levels with the results taken at face value."""
     asked = [_known(parameters.parse(name)) for name in levels]
     found: dict[BoundedLevel, Judgement] = {}
     stopped = size = ""
@@ -69,7 +84,7 @@ def check(
         found.setdefault(one, not_judged(str(one), stopped or size))
     if not stopped:
         found = by_linearizability.decide_rest(found, history, implications, clock.left())
-    return [replace(found[one], warnings=(*told, *found[one].warnings)) for one in asked]
+    return [replace(found[one], account=with_accounts(history.account, found.values())) for one in asked]
 
 
 def _known(asked: BoundedLevel) -> BoundedLevel:
