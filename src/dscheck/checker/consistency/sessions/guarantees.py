@@ -20,6 +20,7 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.checker.consistency.judgement import Anomaly, Edge, Limits
+from dscheck.checker.consistency.operation_texts import location
 from dscheck.checker.consistency.sessions.findings import Finding
 from dscheck.checker.consistency.sessions.sentences import AccessExplainer
 
@@ -76,14 +77,20 @@ def _anomaly(explainer: AccessExplainer, level: str, breach: _Breach, source: Ma
     who, later = explainer.who(access), explainer.did(access)
     first = f"{who} {explainer.did(prior)}"
     match level:
-        case "read-your-writes":
-            sentence = f"{first} and then {later}, which is older"
-        case "monotonic-reads":
+        case "monotonic-reads" if len(cycle) == 1:  # the read between two reads of the same write
+            newer, older = (_write(explainer, source.get(one, -1)) for one in (cycle[0], access))
+            sentence = f"{first}, then {explainer.did(cycle[0])}, and then {later}: it went back from "
+            sentence += f"{newer} to {older}"
+        case "read-your-writes" | "monotonic-reads":
             sentence = f"{first} and then {later}, which is older"
         case "monotonic-writes":
             sentence = f"{first} and then {later}, but the later one took effect first"
         case _:
             sentence = f"{first} and then {later}, but what it wrote is older than what it had read"
+    writes = [one if explainer.is_write(one) else source.get(one, -1) for one in (prior, access)]
+    if len(cycle) != 1 and level != "monotonic-writes" and explainer.value(prior) == explainer.value(access):
+        newer, older = (_write(explainer, one) for one in writes)
+        sentence += f": {older} precedes {newer}"
     steps = zip(cycle, [*cycle[1:], *cycle[:1]], asked, strict=True) if len(cycle) > 1 else ()
     edges = tuple(_edge(explainer, *step) for step in steps)
     shown = [prior, access, *cycle, *(one for pair in asked if pair for one in pair)]
@@ -94,6 +101,14 @@ def _anomaly(explainer: AccessExplainer, level: str, breach: _Breach, source: Ma
     witness = explainer.witness(shown, sentence, edges=edges, details=details, minimal=not (edges or details))
     key = explainer.key(access)
     return Anomaly(name=level, everyday=_EVERYDAY[level], witness=witness, key=key, count=count)
+
+
+def _write(explainer: AccessExplainer, write: int) -> str:
+    """Name a version by its write, as values may repeat; a negative number is the initial version."""
+    if write < 0:
+        return "the initial value"
+    line = location(explainer.accesses.history, explainer.row(write))
+    return f"the write of {explainer.value(write)} ({line})"
 
 
 def _edge(explainer: AccessExplainer, source: int, target: int, asked: tuple[int, int] | None) -> Edge:
