@@ -106,6 +106,14 @@ def _recognised(history: History) -> str:
     )
 
 
+def with_transaction_options(history: History, model: str) -> tuple[History, str]:
+    """Move the initial value of `rw-register:initial=0` into the history; leave other models as they are."""
+    name, _, options = model.partition(":")
+    if history.micro is None or not options or canonical(name) not in TRANSACTIONS:
+        return history, model
+    return with_initial_value(history, by_name(f"multi-register:{options}"))[0], name
+
+
 def of_transactions(history: History, name: str) -> str:
     """The name of a data type, if isolation levels are about it; otherwise nothing.
 

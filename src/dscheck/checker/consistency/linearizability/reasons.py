@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.checker.amounts import shortened
-from dscheck.checker.consistency.judgement import Witness
+from dscheck.checker.consistency.judgement import Anomaly, Judgement, Witness
 from dscheck.checker.consistency.linearizability.near_linear.datatype import quote
 from dscheck.checker.consistency.look_alikes import written_otherwise
 from dscheck.checker.consistency.operation_texts import (
@@ -190,12 +191,18 @@ def advice(history: History, name: str, rows: Sequence[int]) -> tuple[str, ...]:
         return (
             f"{quote(history, failed)} failed, and so it certainly did not happen: if nobody "
             "knows, as after a timeout, record its return as info",
+            *initial_value_advice(history, name, rows),
         )
     for row in rows:
         for _, value in _seen(history.operation(row)):
             written = history.values.code(value) in history.argument
             if not written and (alike := written_otherwise(history, value)):
                 return (alike,)
+    return initial_value_advice(history, name, rows)
+
+
+def initial_value_advice(history: History, name: str, rows: Sequence[int]) -> tuple[str, ...]:
+    """Suggest an initial value if one of these rows read it before any write could have produced it."""
     if name not in _HAVE_A_START:
         return ()
     for row in rows:
@@ -206,6 +213,16 @@ def advice(history: History, name: str, rows: Sequence[int]) -> tuple[str, ...]:
                 say = f"if {start} was there from the start, say so: --model {name}:initial={value!r}"
                 return (say,) if len(start) <= _STATE else ()
     return ()
+
+
+def with_initial_value_advice(history: History, name: str, judged: Judgement) -> Judgement:
+    """Add that suggestion to each witness to which it applies."""
+
+    def advised(anomaly: Anomaly) -> Anomaly:
+        details = (*anomaly.witness.details, *initial_value_advice(history, name, anomaly.witness.operations))
+        return replace(anomaly, witness=replace(anomaly.witness, details=details))
+
+    return replace(judged, anomalies=tuple(map(advised, judged.anomalies)))
 
 
 def _failed_writer(history: History, rows: Sequence[int]) -> int | None:
@@ -240,7 +257,7 @@ def _putting(history: History, row: int, key: Any, code: int) -> npt.NDArray[np.
     return found
 
 
-_HAVE_A_START: Final = ("register", "cas-register", "multi-register")
+_HAVE_A_START: Final = ("register", "cas-register", "multi-register", "kv")
 
 
 def _seen(operation: Operation) -> list[tuple[Any, Any]]:

@@ -132,6 +132,8 @@ class PossibleWorlds:
         history = self.accesses.history
         key, value = (int(self.accesses.columns[name][access]) for name in ("key", "value"))
         failed = history.outcome == FAIL
+        if history.ordered_in_time:
+            failed &= history.invoked < self.accesses.columns["end"].astype(np.int64)[access]
         if bool((failed & (history.key == key) & (history.argument == value)).any()):
             return True
         if value in self.accesses.refused.get(key, ()):

@@ -16,7 +16,8 @@ from dscheck.checker.consistency.judgement import Anomaly, Witness
 from dscheck.checker.consistency.look_alikes import written_otherwise
 from dscheck.checker.consistency.operation_texts import transaction_name, value_text
 from dscheck.checker.errors import DscheckError
-from dscheck.histories.history import MICRO_KINDS, READ, WRITE, History
+from dscheck.histories.history import MICRO_KINDS, OK, READ, WRITE, History
+from dscheck.histories.values import NIL
 
 _FINDINGS: Final = {
     "internal": ("internal", "own write not seen", "which is not what it had last written itself"),
@@ -131,6 +132,20 @@ def _findings(history: History, found: Registers, counts: dict[str, int], is_set
             seen = _OF_SETS[kind].format(element=value_text(element), set=value_text(key))
         alike = written_otherwise(history, value) if kind == "garbage" and not is_set else ""
         sentence = f"{transaction_name(history, row)} {seen}{f': {alike}' if alike else ''}."
-        witness = Witness(operations=rows, sentence=sentence, minimal=True)
+        is_early = kind in ("garbage", "aborted", "future") and not (is_set or alike)
+        details = _initial_value(history, value) if is_early else ()
+        witness = Witness(operations=rows, sentence=sentence, details=details, minimal=True)
         anomalies.append(Anomaly(name=name, everyday=everyday, witness=witness, key=key, count=counts[kind]))
     return anomalies
+
+
+def _initial_value(history: History, value: object) -> tuple[str, ...]:
+    """Suggest a value without a committed write as the initial one, unless some read returned nil."""
+    micro = history.micro
+    assert micro is not None
+    is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
+    if history.hints.get("initial") is not None or (micro.value[is_read] == NIL).any():
+        return ()
+    return (
+        f"if {value_text(value)} was there from the start, say so: --model rw-register:initial={value!r}",
+    )
