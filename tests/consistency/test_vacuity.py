@@ -36,6 +36,7 @@ PAIRS = {
     "counter": (op("add", 2), op("read", None, 2), op("read", None, 0)),
     "set": (op("add", 1), op("read", None, [1]), op("read", None, [])),
     "queue": (op("enqueue", 1), op("dequeue", None, 1), op("dequeue")),
+    "total-queue": (op("enqueue", 1), op("dequeue", None, 1), op("dequeue")),
     "stack": (op("push", 1), op("pop", None, 1), op("pop")),
     "log": (op("send", "a", 0), op("poll", None, [[0, "a"]]), op("poll", None, [])),
     "list-append": (op([["append", "x", 1]]), op([["r", "x", [1]]]), op([["r", "x", []]])),

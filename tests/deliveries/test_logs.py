@@ -82,13 +82,16 @@ def test_each_anomaly_by_its_name(name: str) -> None:
 def test_who_is_assigned_partitions_begins_anew_and_who_subscribes_may_at_any_time() -> None:
     again = [polled(1, A, B), polled(1, A)]
     assert not verify(recorded(*SENT, *again))
-    assert verify(recorded(*SENT, again[0], (1, "assign", None, None), again[1]))
-    assert verify(recorded((1, "subscribe", None, None), *SENT, *again))
+    assert verify(recorded(*SENT[:2], again[0], (1, "assign", None, None), again[1]))
+    assert verify(recorded((1, "subscribe", None, None), *SENT[:2], *again))
 
 
 def test_what_nobody_came_by_is_not_lost() -> None:
     told = verify(recorded(*SENT, polled(1, A), polled(2, C)))
-    assert told
+    assert told.sentence() == "history is undecided: no poll returned 1 acknowledged record"
+    assert verify(told.history, allow_vacuous=True)
+    assert verify(told.history, consistency=["at-most-once", "in-order"])
+    assert verify(recorded(*SENT))
     assert "nobody polled 1 acknowledged record: poll to the end" in told.warnings[0]
     assert "nothing arrived" in verify(recorded(*SENT)).warnings[0]
 

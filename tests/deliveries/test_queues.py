@@ -33,6 +33,11 @@ def test_a_queue_that_was_emptied_against_counting() -> None:
         history = drawn(with_info(MENUS["total-queue"]), random.randint(2, 7), random)
         expected = kept(history)
         told = verify(history, model="total-queue", allow_vacuous=True)
+        if told.judgement("at-least-once").verdict is Verdict.UNDECIDED:
+            done = [history.operation(row) for row in range(len(history))]
+            first = min(one.invoked for one in done if one.function == "enqueue" and one.outcome != "fail")
+            takes = [one for one in done if one.function == "dequeue" and one.outcome == "ok"]
+            assert all(one.returned < first for one in takes)
         verdicts = {one.level: one.verdict is Verdict.HOLDS for one in told.judgements}
         assert verdicts == {"exactly-once": all(expected.values()), **expected}
         found.add(tuple(expected.values()))

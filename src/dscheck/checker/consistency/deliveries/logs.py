@@ -9,14 +9,19 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
+import numpy as np
+
 from dscheck.checker.amounts import listed, plural
+from dscheck.checker.consistency.deliveries import transactions
 from dscheck.checker.consistency.deliveries.records import Record, polls, records
-from dscheck.checker.consistency.judgement import Anomaly, Witness
+from dscheck.checker.consistency.judgement import Anomaly, Edge, Witness
 from dscheck.checker.consistency.operation_texts import transaction_name, value_text
 from dscheck.checker.consistency.sessions.findings import Finding
 from dscheck.histories.history import FAIL, INFO, OK, History
+from dscheck.histories.values import NIL
 
 
 class Fault(NamedTuple):
@@ -25,12 +30,17 @@ class Fault(NamedTuple):
     name: str
     sentence: str
     about: tuple[Record, ...]
+    edges: tuple[Edge, ...] = ()
 
 
 _EVERYDAY: Final = {
     "lost-write": "lost message",
     "duplicate": "message in the log twice",
+    "torn-write": "transaction that committed in part",
+    "G0": "write cycle",
     "G1a": "aborted read",
+    "G1c": "circular information flow",
+    "G1c-realtime": "circular information flow",
     "precommitted-read": "message read before its transaction committed",
     "unexpected": "message out of nowhere",
     "inconsistent-offsets": "two messages in one place",
@@ -61,6 +71,9 @@ class Logs:
     def __init__(self, history: History) -> None:
         self._history = history
         self._sent, self._polled = records(history)
+        self._blank = np.flatnonzero(
+            history.calls("txn") & (history.argument == NIL) & (history.outcome == INFO)
+        )
         is_done = history.outcome == OK
         self._acknowledged = [one for one in self._sent if is_done[one.row] and one.offset is not None]
         self.is_silent = not self._polled
@@ -75,10 +88,44 @@ class Logs:
 
     def warnings(self) -> tuple[str, ...]:
         """What to say of records of which it is not known whether they are there."""
-        polled = {_what(one) for one in self._polled}
-        unseen = sum(_what(one) not in polled for one in self._acknowledged)
-        what = f"nobody polled {plural(unseen, 'acknowledged record')}"
-        return (f"{what}: poll to the end to see what is there",) if unseen else ()
+        what = f"nobody polled {plural(self.unseen, 'acknowledged record')}"
+        return (f"{what}: poll to the end to see what is there",) if self.unseen else ()
+
+    @cached_property
+    def unseen(self) -> int:
+        """The number of records that no poll returned, though their operation succeeded or was seen to."""
+        polled, outcome = {_what(one) for one in self._polled}, self._history.outcome
+        unseen = (one for one in self._sent if _what(one) not in polled)
+        return sum(bool(outcome[one.row] == OK) or one.row in self._committed for one in unseen)
+
+    @cached_property
+    def _sends(self) -> dict[tuple[str, int], Record]:
+        """The sends that did not fail, by partition and value, where these identify one."""
+        outcome = self._history.outcome
+        return {
+            _what(one): one for one in self._sent if outcome[one.row] != FAIL and self._tries[_what(one)] == 1
+        }
+
+    @cached_property
+    def _seen(self) -> dict[Record, Record]:
+        """The first poll of each of `_sends` that another operation polled."""
+        polled = sorted(self._polled, key=lambda one: -self._history.returned[one.row])
+        return {one.before: one.after for one in transactions.write_reads(self._sends, polled)}
+
+    @cached_property
+    def _committed(self) -> dict[int, list[Record]]:
+        """The sends of each operation of unknown outcome that has several, of which one was polled."""
+        unknown = defaultdict[int, list[Record]](list)
+        for one in (one for one in self._sent if self._history.outcome[one.row] == INFO):
+            unknown[one.row].append(one)
+        several = ((row, sends) for row, sends in unknown.items() if len(sends) > 1)
+        return {row: sends for row, sends in several if any(one in self._seen for one in sends)}
+
+    @cached_property
+    def _placed(self) -> list[Record]:
+        """The sends whose offsets are known from an acknowledgement or a poll, with these offsets."""
+        polled = (one._replace(offset=poll.offset) for one, poll in self._seen.items() if one.offset is None)
+        return [*self._acknowledged, *polled]
 
     def lost(self) -> Finding:
         """What was acknowledged, and polled by nobody who came by."""
@@ -90,7 +137,7 @@ class Logs:
         for before, after in self._steps:
             for one in places.between(before, after):
                 faults.setdefault(one, after)
-        return self._finding(
+        lost = (
             Fault(
                 "lost-write",
                 f"{self._was_told(one)}; {self._found(other)}, and nobody polled {self._text(one)}",
@@ -98,9 +145,85 @@ class Logs:
             )
             for one, other in faults.items()
         )
+        return self._finding([*lost, *self._torn()])
+
+    def _torn(self) -> Iterator[Fault]:
+        """Find transactions of unknown outcome of which some sends were polled and others are missing."""
+        history, is_transaction = self._history, self._history.calls("txn")
+        partly = [sends for row, sends in self._committed.items() if is_transaction[row]]
+        polled = {_what(one) for one in self._polled} if partly else set()
+        keys = {one.key for sends in partly for one in sends if _what(one) not in polled}
+        partitions = {
+            key: transactions.Partition(
+                history,
+                [one for one in (*self._acknowledged, *self._polled) if one.key == key],
+                [(before, after) for before, after in self._steps if before.key == key]
+                + [(one, one) for one in self._polled if one.key == key],
+            )
+            for key in keys
+        }
+        for sends in partly:
+            for one, proof, end in transactions.torn_writes(
+                history, sends, self._seen, self._placed, partitions
+            ):
+                if _what(one) not in polled:
+                    told = (
+                        f"{self._found(proof)}, so the transaction of {self._who(one)} committed; but its "
+                        f"{self._text(one)} is nowhere before {_place(end)}, where it belongs"
+                    )
+                    yield Fault("torn-write", told, (one, proof, end))
 
     def doubled(self) -> Finding:
         """What is there more often than it was sent by then, which is never if that failed."""
+        return self._finding([*self._surplus_records(), *self._uncommitted(), *self._circular_flow()])
+
+    def isolation(self, *, reads: bool) -> Finding:
+        """Check Adya's read uncommitted (no G0), or with `reads` read committed (no G1 either)."""
+        faults = list(self._surplus_records())
+        is_unordered = any(self._inconsistent()) or any(one.name == "duplicate" for one in faults)
+        faults = [one for one in faults if one.name == "unexpected" or (reads and one.name == "G1a")]
+        edges = [] if is_unordered else transactions.write_writes(self._placed)
+        faults += self._cycle("G0", transactions.cycle(edges, "ww"))
+        if reads:
+            edges += transactions.write_reads(self._sends, self._polled)
+            faults += self._cycle("G1c", transactions.cycle(edges, "wr"))
+        is_ambiguous = is_unordered or any(count > 1 for count in self._tries.values())
+        doubt = "records have no unique sender or offset" if is_ambiguous else None
+        found = self._finding(faults)
+        return Finding(found.anomalies, doubt=doubt or found.doubt)
+
+    def _circular_flow(self) -> Iterator[Fault]:
+        """Find transactions that each polled a record of the one before, in a cycle."""
+        history, is_transaction = self._history, self._history.calls("txn")
+        if not is_transaction.any():
+            return
+        is_atomic = is_transaction | ~np.isin(np.arange(len(history)), [one.row for one in self._polled])
+        edges = [
+            one for one in transactions.write_reads(self._sends, self._polled) if is_atomic[one.before.row]
+        ]
+        yield from self._cycle("G1c", transactions.cycle(edges, "wr"))
+        if history.ordered_in_time and (path := transactions.path_from_the_future(history, edges)):
+            first, last = path[0].before, path[-1].after
+            told = f"{self._who(last)} returned before {self._who(first)} began"
+            yield from self._cycle("G1c-realtime", path, Edge(last.row, first.row, "real-time", told))
+
+    def _cycle(self, name: str, steps: Sequence[transactions.Dependency], *closing: Edge) -> Iterator[Fault]:
+        if not steps:
+            return
+        edges = (*map(self._edge, steps), *closing)
+        who = listed(transaction_name(self._history, edge.source) for edge in edges)
+        told = f"the transactions of {who} each had to commit before the next, in a cycle"
+        yield Fault(name, told, tuple(one for step in steps for one in (step.before, step.after)), edges)
+
+    def _edge(self, step: transactions.Dependency) -> Edge:
+        kind, before, after = step
+        told = f"{self._found(after)}, which {self._who(before)} sent"
+        if kind == "ww":
+            told = f"{self._who(before)} sent {self._text(before)} to {_place(before)}"
+            told += f", and {self._who(after)} sent {self._text(after)} to offset {after.offset}"
+        return Edge(before.row, after.row, kind, told, before.key or None)
+
+    def _surplus_records(self) -> list[Fault]:
         places = defaultdict[tuple[str, int], dict[int | None, Record]](dict)
         for one in (*self._acknowledged, *self._polled):
             places[_what(one)].setdefault(one.offset, one)
@@ -115,7 +238,7 @@ class Logs:
             if history.returned[one.row] < history.invoked[first.row]:
                 told = f"{self._found(one)}, which {self._who(first)} had not begun to send"
                 faults.append(Fault("unexpected", told, (one, first)))
-        return self._finding([*faults, *self._uncommitted()])
+        return faults
 
     def _uncommitted(self) -> Iterator[Fault]:
         """What transactions polled of their own: others see a record once its transaction has committed."""
@@ -214,15 +337,24 @@ class Logs:
 
     def _finding(self, faults: Iterable[Fault]) -> Finding:
         """One anomaly for each kind of fault, with the first one as its proof."""
-        kinds = defaultdict[str, list[Fault]](list)
+        kinds, doubt = defaultdict[str, list[Fault]](list), None
         for fault in faults:
-            kinds[fault.name].append(fault)
+            if fault.name == "unexpected" and self._may_be_from_blank(fault.about[0]):
+                doubt = "an unfinished transaction without steps may have sent what has no known sender"
+            else:
+                kinds[fault.name].append(fault)
         anomalies = []
         for name, found in kinds.items():
             rows = sorted({one.row for one in found[0].about})
-            proof = Witness(operations=tuple(rows), sentence=found[0].sentence)
+            proof = Witness(operations=tuple(rows), sentence=found[0].sentence, edges=found[0].edges)
             anomalies.append(Anomaly(name=name, everyday=_EVERYDAY[name], witness=proof, count=len(found)))
-        return Finding(anomalies=tuple(anomalies))
+        return Finding(anomalies=tuple(anomalies), doubt=doubt)
+
+    def _may_be_from_blank(self, polled: Record) -> bool:
+        """Whether an unfinished transaction without steps began before this poll returned."""
+        history = self._history
+        is_earlier = history.invoked[self._blank] < history.returned[polled.row]
+        return bool((is_earlier | (not history.ordered_in_time)).any())
 
 
 def _what(one: Record) -> tuple[str, int]:

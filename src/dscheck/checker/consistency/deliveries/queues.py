@@ -66,12 +66,23 @@ class Queues:
             unseen = int((history.outcome[takes] == INFO).sum())
             if end is None and not self._is_drained:
                 doubt = f"{self._text(mine[0])} was never taken, but nobody found it empty in the end"
+            elif len(mine) > unseen and not self._was_read(key, takes):
+                doubt = (
+                    f"{self._text(mine[0])} was never taken, but no dequeue succeeded after the first enqueue"
+                )
             elif len(mine) > unseen:
                 after = "" if end is None else f", though {quote(history, end)} found nothing left"
                 sentence = f"{quote(history, mine[0])} was acknowledged, and nobody took that{after}"
                 rows = [int(mine[0]), *([] if end is None else [end])]
                 return self._found("lost", "lost message", sentence, rows, len(mine) - unseen)
         return Finding(doubt=doubt)
+
+    def _was_read(self, key: int, takes: Codes) -> bool:
+        """Whether a take succeeded after the first put: failures alone may be connection errors."""
+        history = self._history
+        returns = history.returned[takes[history.outcome[takes] == OK]]
+        first = history.invoked[self._puts[history.key[self._puts] == key]].min()
+        return bool(((returns > first) | (not history.ordered_in_time)).any())
 
     def _beyond(self, rows: Codes, count: Codes) -> Codes:
         """Of rows about the same element, those after so many."""

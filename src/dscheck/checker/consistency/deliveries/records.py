@@ -45,8 +45,17 @@ def polls(history: History) -> npt.NDArray[np.bool_]:
     asked = history.calls("poll")
     for row in np.flatnonzero(history.calls("txn")):
         steps = history.values.value(int(history.argument[row]))
-        asked[row] = any(one[0] == "poll" for one in steps)
+        asked[row] = steps is None or any(one[0] == "poll" for one in steps)
     return asked
+
+
+def log_operations(history: History) -> npt.NDArray[np.bool_]:
+    """Return the operations that `records` understands."""
+    used = history.calls(*STEPS, "txn")
+    for row in np.flatnonzero(~used).tolist():
+        operation = history.operation(row)
+        used[row] = any(one and are_steps(one) for one in (operation.argument, operation.result))
+    return used
 
 
 def records(history: History) -> tuple[list[Record], list[Record]]:
@@ -57,7 +66,7 @@ def records(history: History) -> tuple[list[Record], list[Record]]:
     sent, polled = list[Record](), list[Record]()
     for row in range(len(history)):
         operation = history.operation(row)
-        if operation.function == "txn" and not are_steps(operation.argument):
+        if operation.function == "txn" and not (operation.argument is None or are_steps(operation.argument)):
             raise HistoryError(
                 "a transaction of a log does something else than send and poll",
                 file=history.name,
@@ -78,7 +87,7 @@ def _told(operation: Operation) -> Iterator[tuple[str, Any, int | None, Any]]:
         steps = ((operation.function, operation.key, operation.argument),)
         if operation.function == "poll":
             steps = (("poll", operation.result),)
-        elif is_done and type(operation.result) is int:
+        elif operation.function == "send" and is_done and type(operation.result) is int:
             steps = (("send", operation.key, (operation.result, operation.argument)),)
     for step, *rest in steps:
         if step == "send":
