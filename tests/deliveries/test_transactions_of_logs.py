@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from brute.deliveries import dirty_reads
+from brute.deliveries import cycles, dirty_reads, is_torn
 from dscheck import Verdict, verify
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
@@ -93,9 +93,86 @@ def test_reads_of_what_has_not_committed_are_found_where_they_happened() -> None
     for _ in range(share(1000)):
         history = Broker(random, is_dirty=True).history(random.randint(5, 40))
         told = {one.name for judged in verify(history).judgements for one in judged.anomalies}
-        assert told == dirty_reads(history), [history.operation(row) for row in range(len(history))]
+        expected = dirty_reads(history) | cycles(history, ww=False)
+        assert told == expected, [history.operation(row) for row in range(len(history))]
         seen |= told
-    assert seen == {"G1a", "precommitted-read"}
+    assert seen >= {"G1a", "precommitted-read", "G1c"}
+
+
+def names(history: History, *levels: str) -> set[str]:
+    return {one.name for judged in verify(history, consistency=levels).judgements for one in judged.anomalies}
+
+
+def test_cycles_with_write_dependencies_break_only_the_requested_isolation_levels() -> None:
+    random, seen = Random(3), set()
+    for _ in range(share(600)):
+        history = Broker(random, is_dirty=False).history(random.randint(20, 70))
+        expected = cycles(history, ww=True)
+        assert names(history, "read-committed") == expected
+        assert names(history, "read-uncommitted") == expected - {"G1c"}
+        seen |= expected
+    assert seen == {"G0", "G1c"}
+
+
+def test_a_chain_of_polls_that_ends_before_it_began() -> None:
+    into = Builder()
+    middle = into.invoke(0, "txn", (("send", 1, "b"), ("poll",)))
+    into.respond(into.invoke(1, "txn", (("poll",),)), (("poll", {1: ((0, "b"),)}),))
+    into.respond(into.invoke(2, "txn", (("send", 0, "a"),)), (("send", 0, (0, "a")),))
+    into.respond(middle, (("send", 1, (0, "b")), ("poll", {0: ((0, "a"),)})))
+    history = into.build()
+    assert names(history) == cycles(history, ww=False) == {"G1c-realtime"}
+
+
+def partly_committed(random: Random) -> History:
+    """Single sends, polls, and one transaction that times out and of whose sends each may be dropped."""
+    into, logs, values = Builder(), {0: [], 1: []}, count(1)
+    turn = random.randrange(3)
+    for step in range(random.randint(4, 9)):
+        key = random.randrange(2)
+        if step == turn:
+            sends = tuple(("send", random.randrange(2), next(values)) for _ in range(random.randint(2, 3)))
+            into.respond(into.invoke("writer", "txn", sends), outcome=INFO)
+            for _, key, value in sends:
+                logs[key].append(value if random.random() < 0.6 else None)
+        elif random.random() < 0.5:
+            logs[key].append(value := next(values))
+            into.respond(
+                into.invoke(step, "txn", (("send", key, value),)),
+                (("send", key, (len(logs[key]) - 1, value)),),
+            )
+        else:
+            found = {key: tuple(one for one in enumerate(log) if one[1]) for key, log in logs.items()}
+            into.respond(into.invoke(step, "txn", (("poll",),)), (("poll", found),))
+    return into.build()
+
+
+def test_torn_writes_against_every_placement_of_the_missing_record() -> None:
+    random, torn = Random(4), 0
+    for _ in range(share(1000)):
+        history = partly_committed(random)
+        expected = is_torn(history)
+        assert names(history) == ({"torn-write"} if expected else set()), [
+            *map(history.operation, range(len(history)))
+        ]
+        torn += expected
+    assert torn > share(20)
+
+
+def test_a_transaction_that_is_seen_in_part_is_undecided_without_proof() -> None:
+    into = Builder()
+    into.respond(into.invoke(0, "txn", (("send", 0, "a"), ("send", 1, "b"))), outcome=INFO)
+    into.respond(into.invoke(1, "txn", (("poll",),)), (("poll", {0: ((0, "a"),)}),))
+    assert verify(into.build()).verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.parametrize(("polled", "verdict"), [("b", Verdict.UNDECIDED), ("a", Verdict.VIOLATED)])
+def test_a_transaction_without_steps_excuses_only_unknown_records(polled: str, verdict: Verdict) -> None:
+    into = Builder()
+    into.respond(into.invoke(0, "txn"), outcome=INFO)
+    into.respond(into.invoke(1, "txn", (("send", 0, "a"),)), outcome=FAIL)
+    into.respond(into.invoke(2, "txn", (("poll",),)), (("poll", {0: ((0, polled),)}),))
+    assert verify(into.build()).verdict is verdict
 
 
 EVENTS = (

@@ -181,7 +181,6 @@ def test_whoever_is_killed_leaves_a_history(last: str, tmp_path: Path) -> None:
     done = subprocess.run([sys.executable, "-c", KILLED, path, last], check=False)
     assert done.returncode == -signal.SIGKILL
     assert [outcome for *_, outcome in rows(read(path))] == ["ok", "info"]
-    assert read(path).hints.get("partial", False) is (last == "txn"), "nobody knows what it wrote"
     path.write_bytes(path.read_bytes()[:-9])
     history = read(path)
     assert len(history) == 1

@@ -9,17 +9,18 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.account import Account, Guess
 from dscheck.checker.consistency.datatypes import is_known
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.specifications.catalogue import SPECIFICATIONS, canonical
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import OK, History
-from dscheck.histories.values import NIL
+from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
 
 _LOCK: Final = {"acquire": "lock trylock tryacquire", "release": "unlock"}
 _QUEUE: Final = {
     "enqueue": "enq add offer put push send publish produce",
-    "dequeue": "deq poll take pop shift get receive consume",
+    "dequeue": "deq poll take pop shift get receive consume fetch",
 }
 OTHER_NAMES: Final[Mapping[str, Mapping[str, str]]] = {
     **dict.fromkeys(("lock", "mutex", "owned-lock", "reentrant-lock"), _LOCK),
@@ -33,7 +34,7 @@ OTHER_NAMES: Final[Mapping[str, Mapping[str, str]]] = {
         "peek_front": "peekfirst",
         "peek_back": "peeklast",
     },
-    "set": {"add": "insert", "remove": "delete discard", "contains": "has", "read": "members elements"},
+    "set": {"add": "insert write", "remove": "delete discard", "contains": "has", "read": "members elements"},
     "counter": {
         "read": "get value",
         "inc": "incr increment",
@@ -45,7 +46,7 @@ OTHER_NAMES: Final[Mapping[str, Mapping[str, str]]] = {
     "cas-register": {"read": "get load", "write": "set store", "cas": "compareandset"},
     "register": {"read": "get load", "write": "set store"},
     "kv": {"put": "set", "delete": "del remove"},
-    "log": {"send": "produce publish", "poll": "consume receive"},
+    "log": {"send": "produce publish", "poll": "consume receive fetch"},
     "rate-limiter": {"allow": "tryacquire"},
     "unique-ids": {"generate": "nextid"},
     "sequence": {"next": "nextval"},
@@ -60,10 +61,14 @@ def with_our_names(history: History, model: str | None) -> History:
     """
     named = model or str(history.hints.get("datatype", ""))
     used = {history.functions[number] for number in np.unique(history.function)}
+    if not named and used == {"read", "write"} and _writes_add(history):
+        return renamed(history, {"write": "add"})
     if history.micro is not None or ".py" in named or (not named and is_known(used)):
         return history
     kind = canonical(named.partition(":")[0])
     kinds = [kind] if kind in SPECIFICATIONS else [] if model else [*OTHER_NAMES]
+    if kind in SPECIFICATIONS:  # the checkers report the other functions
+        used = {name for name in used if _fitting([name], kinds, OTHER_NAMES)}
     fitting = _fitting(used, kinds, {}) or _fitting(used, kinds, OTHER_NAMES)
     if "kv" in fitting:
         fitting.pop("cas-register", None)  # what can be got and set is both
@@ -77,6 +82,20 @@ def with_our_names(history: History, model: str | None) -> History:
     return renamed(history, ours) if any(name != of for name, of in ours.items()) else history
 
 
+def _writes_add(history: History) -> bool:
+    """Whether single values are written and reads return sets of them, as in Jepsen's causal-reverse."""
+    values, written = history.values, history.argument[history.calls("write")]
+    found = history.result[history.calls("read") & (history.outcome == OK) & (history.result != NIL)]
+    if not ((found >= COMPOUND) & (found < ATOM)).all() or ((written >= COMPOUND) & (written < ATOM)).any():
+        return False
+    elements = set(written.tolist())
+    reads = ((values.kinds[code - COMPOUND], values.item_codes(code)) for code in np.unique(found).tolist())
+    return any(
+        (kind == SET or (kind == LIST and len(items) > 1)) and not elements.isdisjoint(items)
+        for kind, items in reads
+    )
+
+
 def _fitting(
     used: Collection[str], kinds: Collection[str], others: Mapping[str, Mapping[str, str]]
 ) -> dict[str, dict[str, str]]:
@@ -84,13 +103,14 @@ def _fitting(
     fitting = {}
     for kind in kinds:
         known = {other: ours for ours, names in others.get(kind, {}).items() for other in names.split()}
-        known |= {_plain(ours): ours for ours in SPECIFICATIONS[kind].functions}
-        if used and all(_plain(name) in known for name in used):
-            fitting[kind] = {name: known[_plain(name)] for name in used}
+        known |= {plain_name(ours): ours for ours in SPECIFICATIONS[kind].functions}
+        if used and all(plain_name(name) in known for name in used):
+            fitting[kind] = {name: known[plain_name(name)] for name in used}
     return fitting
 
 
-def _plain(name: str) -> str:
+def plain_name(name: str) -> str:
+    """Return a function's name in lower case and without word separators."""
     return name.lower().replace("_", "").replace("-", "")
 
 
@@ -107,7 +127,9 @@ def renamed(history: History, ours: Mapping[str, str]) -> History:
     names = [ours.get(name, name) for name in history.functions]
     functions = tuple(dict.fromkeys(names))
     numbers = np.array([functions.index(name) for name in names], history.function.dtype)
-    return replace(history, functions=functions, function=numbers[history.function])
+    guesses = tuple(Guess(of, name) for name, of in sorted(ours.items()) if name != of)
+    account = history.account + Account(guesses=guesses)
+    return replace(history, functions=functions, function=numbers[history.function], account=account)
 
 
 def _unclear(history: History, name: str, ours: str) -> npt.NDArray[np.bool_]:
@@ -115,7 +137,7 @@ def _unclear(history: History, name: str, ours: str) -> npt.NDArray[np.bool_]:
     unclear: npt.NDArray[np.bool_] = history.calls(name) & (history.outcome == OK)
     if ours == "read":
         unclear &= history.argument != NIL
-    elif _plain(name).startswith("try"):
+    elif plain_name(name).startswith("try"):
         unclear &= history.result == NIL
     else:
         unclear &= (history.result == NIL) & (history.argument != NIL) & (ours in ("dequeue", "poll"))

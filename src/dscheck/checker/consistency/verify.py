@@ -6,9 +6,13 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from time import perf_counter
 from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
 
 from dscheck.checker.account import Account
 from dscheck.checker.cluster import Cluster
@@ -16,6 +20,7 @@ from dscheck.checker.consistency import databases, datatypes
 from dscheck.checker.consistency.deliveries import check as deliveries
 from dscheck.checker.consistency.exercise import account_of
 from dscheck.checker.consistency.function_names import with_our_names
+from dscheck.checker.consistency.ignored_operations import check_with_ignored, with_steps
 from dscheck.checker.consistency.implications import Implications, with_implied_verdicts
 from dscheck.checker.consistency.isolation import bank, timestamps
 from dscheck.checker.consistency.isolation import check as isolation
@@ -39,8 +44,10 @@ from dscheck.checker.consistency.levels import (
     weakest,
 )
 from dscheck.checker.consistency.linearizability import check as linearizability
+from dscheck.checker.consistency.linearizability.reasons import with_initial_value_advice
 from dscheck.checker.consistency.pieces.verify import verify_in_pieces
 from dscheck.checker.consistency.sessions import check as sessions
+from dscheck.checker.consistency.sessions.accesses import CAS, READS, WRITES
 from dscheck.checker.consistency.sessions.sets import check as sets
 from dscheck.checker.consistency.sessions.units import doubted
 from dscheck.checker.consistency.terminal import MEASURES
@@ -131,6 +138,7 @@ def _verify_whole(
         with _limited(time, memory, is_small=len(history) < _SMALL) as limit:
             named = ""
             if isinstance(model, str):
+                history, model = datatypes.with_transaction_options(history, model)
                 named = datatypes.of_transactions(history, model)
                 model = None if named else datatypes.specification_of(history, model)
             datatype = model.name if model else named or datatypes.recognise(history)
@@ -273,6 +281,8 @@ class HistoryChecks:
 
     def by_family(self, asked: Sequence[tuple[str, Family]]) -> list[Judgement]:
         """The judgements on these levels."""
+        if self.datatype == "log":
+            asked = [(name, Family.DELIVERIES if name in deliveries.ISOLATION else of) for name, of in asked]
         if any(of is Family.TRANSACTIONS for _, of in asked) and not self.is_transactional:
             name = next(name for name, of in asked if of is Family.TRANSACTIONS)
             raise DscheckError(
@@ -302,32 +312,46 @@ class HistoryChecks:
 
     def judged(self, family: Family, names: Sequence[str]) -> list[Judgement]:
         """The judgements on levels of one family, which a limit or Ctrl-C may interrupt."""
+        return check_with_ignored(self.history, self._used(family), names, partial(self._checked, family))
+
+    def _used(self, family: Family) -> npt.NDArray[np.bool_]:
+        """Return the operations that the checker of a family either looks at or refuses."""
+        history = self.history
+        if family is Family.DELIVERIES:
+            return deliveries.used_operations(history, self.datatype)
+        if history.micro is not None:
+            plain = history.calls(*READS, *WRITES, CAS) if family is Family.SESSIONS else False
+            return with_steps(history) | plain
+        if family is Family.TRANSACTIONS:
+            return history.calls(*SPECIFICATIONS["bank"].functions)
+        return np.ones(len(history), np.bool_)
+
+    def _checked(self, family: Family, history: History, names: Sequence[str]) -> list[Judgement]:
         match family:
             case Family.OBJECTS:
-                return linearizability.check(
-                    self.history, self.specification, level=names[0], limits=self.limits
-                )
+                return linearizability.check(history, self.specification, level=names[0], limits=self.limits)
             case Family.TRANSACTIONS:
-                return isolation.check(self.history, names, self.limits)
+                return isolation.check(history, names, self.limits)
             case Family.SESSIONS:
-                return self._sessions(names)
+                return self._sessions(history, names)
             case Family.DELIVERIES:
-                return deliveries.check(self._as_judged()[0], self.datatype, names, self.limits)
+                return deliveries.check(self._as_judged(history)[0], self.datatype, names, self.limits)
 
-    def _sessions(self, names: Sequence[str]) -> list[Judgement]:
+    def _sessions(self, history: History, names: Sequence[str]) -> list[Judgement]:
         """Session guarantees and staleness."""
-        history, told = self._as_judged()
+        history, told = self._as_judged(history)
         if self.datatype == "set":
             judged = sets.check(history, names, IMPLICATIONS, self.limits)
         else:
-            judged = sessions.check(history, names, self.limits)
+            found = (
+                replace(one, account=history.account) for one in sessions.check(history, names, self.limits)
+            )
+            judged = [with_initial_value_advice(history, self.datatype, one) for one in found]
         return [doubted(history, replace(one, warnings=(*told, *one.warnings))) for one in judged]
 
-    def _as_judged(self) -> tuple[History, tuple[str, ...]]:
+    def _as_judged(self, history: History) -> tuple[History, tuple[str, ...]]:
         """The history as its data type has it, and what to tell of that."""
         specification = self.specification
-        if specification is None and self.history.micro is None and self.datatype in SPECIFICATIONS:
-            specification = datatypes.specification_of(self.history, self.datatype)
-        return (
-            (self.history, ()) if specification is None else datatypes.as_judged(self.history, specification)
-        )
+        if specification is None and history.micro is None and self.datatype in SPECIFICATIONS:
+            specification = datatypes.specification_of(history, self.datatype)
+        return (history, ()) if specification is None else datatypes.as_judged(history, specification)

@@ -24,7 +24,7 @@ from dscheck.histories.formats.encoding import from_json, json_text
 from dscheck.histories.formats.json_names import OURS, names
 from dscheck.histories.formats.native_header import header, header_warnings, stored_account
 from dscheck.histories.formats.native_writing import HINTS, write
-from dscheck.histories.history import NEVER, History
+from dscheck.histories.history import History
 from dscheck.histories.lazy_values import BOOL, BYTES
 from dscheck.histories.merging import merged
 from dscheck.histories.values import ATOM, COMPOUND, NIL
@@ -98,9 +98,6 @@ def read(
     _check_processes(history, columns)
     if "clock" not in fields and (unit := _other_unit(history)):
         history.hints["looks_like"] = unit
-    if _has_unknown_transactions(history):
-        history.hints["partial"] = True
-        found.append("transactions never returned, and nobody knows what they wrote")
     if found:
         history.hints["warnings"] = [*found, *history.hints.get("warnings", ())]
     return history
@@ -139,14 +136,6 @@ def _blame_process(path: Path, **habits: bool) -> None:
     except HistoryError as error:
         if "backwards in process" in error.what:
             raise error from None
-
-
-def _has_unknown_transactions(history: History) -> bool:
-    """Whether any never returned and did nothing that is known."""
-    unknown = history.calls("txn") & (history.returned == NEVER) & (history.argument == NIL)
-    if history.micro is not None:
-        unknown &= np.diff(history.micro.offsets) == 0
-    return bool(unknown.any())
 
 
 def _other_unit(history: History) -> str | None:

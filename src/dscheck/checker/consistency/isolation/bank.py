@@ -16,6 +16,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.checker.account import Account, Omission
 from dscheck.checker.amounts import plural
 from dscheck.checker.consistency.clock import Clock
 from dscheck.checker.consistency.isolation.levels import LEVELS
@@ -25,7 +26,7 @@ from dscheck.checker.consistency.operation_texts import transaction_name, value_
 from dscheck.checker.specifications.bank import Bank, account_name, balances_in, parts
 from dscheck.checker.verdict import Verdict
 from dscheck.histories.history import FAIL, OK, History
-from dscheck.histories.values import Codes
+from dscheck.histories.values import NIL, Codes
 
 OWN_LEVELS: Final = ("constant-total", "non-negative-balances")
 """Levels that only banks have."""
@@ -73,7 +74,16 @@ def judge(history: History, levels: Sequence[str] | None, limits: Limits) -> lis
     asked = [name for name in LEVELS if levels is None or name in levels]
     doubts = unclear if balances else ()  # what nobody read explains nothing
     judged = _levels(history, asked, found["constant-total"], doubts, limits) if asked else []
-    return [*told, *judged]
+    account = _unused_reads(history, balances)
+    return [replace(one, account=one.account + account) for one in (*told, *judged)]
+
+
+def _unused_reads(history: History, balances: Mapping[int, Mapping[Any, Any]]) -> Account:
+    """Account for the reads that returned nil, which is harmless, or something else than balances."""
+    rows = np.setdiff1d(_reads(history), np.fromiter(balances, np.int64))
+    remedy, is_unread = "record a map from account to balance", bool((history.result[rows] != NIL).any())
+    omission = Omission(plural(len(rows), "read"), len(rows), "without balances", remedy, is_unread)
+    return Account(left_out=(omission,) if len(rows) else ())
 
 
 def _levels(
@@ -161,16 +171,20 @@ def _sum(balances: Mapping[Any, Any]) -> int:
 
 def _total(history: History, balances: Mapping[int, Mapping[Any, Any]]) -> Anomaly | None:
     """Two reads of different totals; or one, where the total is known."""
-    counts = Counter(_sum(value) for value in balances.values())
+    sums = {row: _sum(value) for row, value in balances.items()}
+    for row in np.flatnonzero(history.calls("total") & (history.outcome == OK)).tolist():
+        if type(total := history.values.value(int(history.result[row]))) in (int, Decimal):
+            sums[row] = total
+    counts = Counter(sums.values())
     start = balances_in(history.hints.get("initial"))
     known = history.hints.get("total") if start is None else _sum(start)
     if not counts or (len(counts) == 1 and known in (None, *counts)):
         return None
     usual = known if isinstance(known, int) else counts.most_common(1)[0][0]
-    wrong = [row for row, value in balances.items() if _sum(value) != usual]
+    wrong = [row for row, total in sums.items() if total != usual]
     row = wrong[0]
-    other = next((row for row, value in balances.items() if _sum(value) == usual), row)
-    sentence = f"{transaction_name(history, row)} read {_sum(balances[row]):,} in all accounts together"
+    other = next((row for row, total in sums.items() if total == usual), row)
+    sentence = f"{transaction_name(history, row)} read {sums[row]:,} in all accounts together"
     if other != row:
         sentence += f", but {transaction_name(history, other)} read {usual:,}, and transfers keep the total."
     else:
