@@ -34,19 +34,13 @@ const ECHOING: [&str; 16] = [
 
 /// Every operation on `[key value]`, as `jepsen.independent` records them, becomes one on the key.
 ///
-/// That is so if every read is invoked with `[key nil]` and returns `[key value]`; `certain` if values were
-/// tagged as such.  Whether it was so.
+/// That is so if the arguments show keys (see `shows_keys`) and every result is `[key value]`; `certain` if
+/// values were tagged as such.  Whether it was so.
 pub fn keys(columns: &mut Columns, certain: bool) -> Result<bool, ReadError> {
     let rows = columns.process.len();
-    let read = columns.functions.iter().position(|name| name == "read");
-    let is_read = |row: usize| Some(columns.function[row] as usize) == read;
     let is_plain = columns.key.iter().all(|&key| key == NIL);
     let pool = &columns.pool;
-    let asks = |row: usize| matches!(pair(pool, columns.argument[row]), Some((_, NIL)));
-    if !is_plain || rows == 0 || !(certain || (0..rows).any(is_read)) {
-        return Ok(false);
-    }
-    if !certain && !(0..rows).filter(|&row| is_read(row)).all(asks) {
+    if !is_plain || rows == 0 || !(certain || shows_keys(columns)) {
         return Ok(false);
     }
     let told = |row: usize| columns.outcome[row] == OK && columns.result[row] != NIL;
@@ -71,6 +65,27 @@ pub fn keys(columns: &mut Columns, certain: bool) -> Result<bool, ReadError> {
         }
     }
     Ok(true)
+}
+
+/// Whether some function has arguments that only make sense as `[key argument]`.
+///
+/// The first of these that occurs decides: a function without an argument is invoked with `[key nil]`, or
+/// compare-and-set with `[key [old new]]`.
+fn shows_keys(columns: &Columns) -> bool {
+    let pool = &columns.pool;
+    let mut names = WITHOUT_ARGUMENT.into_iter().chain(["acquire", "cas"]);
+    let decided = names.find_map(|name| {
+        let number = columns.functions.iter().position(|known| known == name)? as u16;
+        let mut calls =
+            columns.function.iter().zip(&columns.argument).filter(|call| *call.0 == number).peekable();
+        calls.peek()?;
+        Some(calls.all(|(_, &argument)| match pair(pool, argument) {
+            Some((key, inner)) if name == "cas" => pair(pool, key).is_none() && pair(pool, inner).is_some(),
+            Some((_, inner)) => inner == NIL,
+            None => false,
+        }))
+    });
+    decided == Some(true)
 }
 
 /// What is read without an argument has none; results of changes that only repeat the argument are none.
