@@ -484,7 +484,8 @@ class Reader:
         function has 16 bits each.  `functions`: names; `notes`: (line, phase, name, code of the detail,
         position, time); `long_names`: whether transactions say read and write rather than r and w; `is_set`:
         whether operations are those of a set; `unordered`: whether only returns were recorded; `doubts`: what
-        the user should know of how it was read; `paired`: whether values were `[key value]`.
+        the user should know of how it was read; `paired`: whether values were `[key value]`; `skipped`: the
+        names of unused fields, the number of lines of other loggers, and how many of those have an event.
 
         After `drain` the columns are a sample, and `drained` has the last records, the legend, the number of
         all operations, and whether a process went from one key to another within an instant.

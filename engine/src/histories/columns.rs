@@ -39,7 +39,30 @@ pub struct Columns {
     pub unordered: bool,
     /// What its user should know of how it was read.
     pub doubts: Vec<String>,
+    pub skipped: Skipped,
     pub pool: Pool,
+}
+
+/// The parts of a file that became neither an operation nor a note.
+#[derive(Default)]
+pub struct Skipped {
+    /// The names of the first fields that are not used.
+    pub fields: Vec<String>,
+    /// Lines of other loggers.
+    pub lines: u64,
+    /// Those of them that contain an event of a client.
+    pub events: u64,
+}
+
+impl Skipped {
+    const MAX_FIELDS: usize = 32;
+
+    /// Records the name of an unused field.
+    pub fn field(&mut self, name: &str) {
+        if self.fields.len() < Self::MAX_FIELDS && !self.fields.iter().any(|known| known == name) {
+            self.fields.push(name.to_owned());
+        }
+    }
 }
 
 impl Columns {

@@ -36,7 +36,11 @@ pub fn lines(
             *aside = false;
         } else if is_other(inside) {
             *aside = true;
-        } else if !inside.is_empty() && !*aside {
+            recorder.columns.skipped.lines += 1;
+            recorder.columns.skipped.events += u64::from(has_event(inside));
+        } else if !inside.is_empty() && *aside {
+            recorder.columns.skipped.lines += 1;
+        } else if !inside.is_empty() {
             let what = format!("this is no line of a log: {}", inside.chars().take(40).collect::<String>());
             let fix = "lines are LEVEL  logger - text, or process, type, function and value";
             return Err(ReadError::line(*line, what).fix(fix));
@@ -55,6 +59,16 @@ fn told(line: &str) -> Option<&str> {
     let kind = words.next()?.strip_prefix(':')?;
     let is_process = process.starts_with(':') || process.bytes().all(|byte| byte.is_ascii_digit());
     (is_process && (kind == "invoke" || outcome(kind.as_bytes()).is_some())).then(|| told.trim_start())
+}
+
+/// Whether a process number, the type of an event and a function follow each other in the line.
+fn has_event(line: &str) -> bool {
+    let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    words.windows(3).any(|three| {
+        three[0].bytes().all(|byte| byte.is_ascii_digit())
+            && matches!(three[1], ":invoke" | ":ok" | ":fail" | ":info")
+            && three[2].starts_with(':')
+    })
 }
 
 /// Whether another logger wrote the line: its level is among the first words.

@@ -163,6 +163,9 @@ fn field<'a, S: Syntax>(
         }
         "dscheck" | "error" | "node" | "comment" => {
             draft.header |= name == "dscheck" && habits.strict;
+            if !habits.strict {
+                recorder.columns.skipped.field(name);
+            }
             skip::<S>(text, pool)?
         }
         _ if habits.strict && !draft.header && !name.starts_with("x-") => {
@@ -170,8 +173,9 @@ fn field<'a, S: Syntax>(
             skip::<S>(text, pool)?
         }
         _ => {
-            if let Some(known) = meant(name) {
-                draft.misspelt = Some((name.to_owned(), known));
+            draft.misspelt = meant(name).map(|known| (name.to_owned(), known)).or(draft.misspelt.take());
+            if !draft.header {
+                recorder.columns.skipped.field(name);
             }
             skip::<S>(text, pool)?
         }

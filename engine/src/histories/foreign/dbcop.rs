@@ -121,6 +121,8 @@ fn transaction(
             into.value.push(value);
         } else if write {
             failed.push((key, value));
+        } else {
+            into.note("reads that were aborted", 1);
         }
     }
     let success = bytes.bool()?;

@@ -97,7 +97,9 @@ impl History {
 
     /// Notes how often something happened, if ever.
     pub fn note(&mut self, name: &'static str, times: u64) {
-        if times > 0 {
+        if let Some((_, count)) = self.notes.iter_mut().find(|(known, _)| *known == name) {
+            *count += times;
+        } else if times > 0 {
             self.notes.push((name, times));
         }
     }

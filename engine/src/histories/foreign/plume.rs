@@ -36,6 +36,7 @@ pub fn read(file: &[u8], watch: &Watch) -> Result<History, Malformed> {
             return Err(lines.malformed(format!("no number of a session or transaction: {}", shown(line))));
         }
         if id == ABORTED && !write {
+            into.note("reads that were aborted", 1);
             continue; // what an aborted transaction read proves nothing
         }
         let row = match last {

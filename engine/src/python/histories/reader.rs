@@ -92,6 +92,7 @@ impl Reader {
             let certain = feeder.tuples;
             let long_names = feeder.recorder.long_names;
             let mut columns = feeder.recorder.finish()?;
+            let skipped = std::mem::take(&mut columns.skipped);
             if let Some(sample) = sample {
                 columns = Columns { doubts: columns.doubts, ..sample };
             }
@@ -102,13 +103,14 @@ impl Reader {
                 is_set = sets(&mut columns);
                 micro_sets(&mut columns);
             }
-            Ok((columns, long_names, is_set, paired))
+            Ok((columns, long_names, is_set, paired, skipped))
         };
-        let (columns, long_names, is_set, paired) = py.detach(work).map_err(unreadable)?;
+        let (columns, long_names, is_set, paired, skipped) = py.detach(work).map_err(unreadable)?;
         let found = give(py, columns)?;
         found.set_item("long_names", long_names)?;
         found.set_item("is_set", is_set)?;
         found.set_item("paired", paired)?;
+        found.set_item("skipped", (skipped.fields, skipped.lines, skipped.events))?;
         found.set_item("drained", drained)?;
         Ok(found)
     }
