@@ -122,10 +122,12 @@ def test_warnings_of_the_reader_are_shown(tmp_path: Path) -> None:
     table, target = tmp_path / "run.csv", tmp_path / "run.jsonl"
     table.write_text("client,op,value,colour\n7,write,1,red\n", "utf-8")
     shown = [
-        "warning: 1 column does not count: colour; taken: client as process, op as function, value as value",
         "warning: nothing tells when operations took place: "
         "only the order of rows within each process counts",
     ]
     for arguments in (["convert", table, target], ["verify", table], ["stats", table]):
-        assert dscheck(*arguments).output.splitlines()[:2] == shown
+        output = dscheck(*arguments).output
+        assert output.splitlines()[:1] == shown
+        assert "  left out  column colour (not used)" in output.splitlines()
+        assert output.count("colour") == 1
     assert not dscheck("verify", target).output.startswith("warning"), "they are about the table"

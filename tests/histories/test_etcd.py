@@ -60,7 +60,9 @@ def test_operations_on_one_key_each(tmp_path: Path) -> None:
         (1, "get", "ok", "y", None, None),
         (1, "put", "info", "x", "2", None),
     ]
-    assert history.hints["warnings"][1:] == ["1 read of a range or an earlier revision left out"]
+    assert [one.reason for one in history.account.doubts] == [
+        "a violation may be hidden in 1 read (of a range or an earlier revision)"
+    ]
 
 
 def test_of_a_transaction_counts_the_side_that_was_taken(tmp_path: Path) -> None:
@@ -83,4 +85,6 @@ def test_keys_with_a_lease_may_vanish(tmp_path: Path) -> None:
         tmp_path, (txn(put("x", "1", LeaseID=7)), DONE), (get("x"), found()), (txn(put("y", "1")), DONE)
     )
     assert [history.operation(row).key for row in range(len(history))] == ["y"]
-    assert history.hints["warnings"][1:] == ["1 key with a lease left out: they may vanish"]
+    assert [one.reason for one in history.account.doubts] == [
+        "a violation may be hidden in 2 operations (on 1 key with a lease, which may vanish)"
+    ]

@@ -222,7 +222,7 @@ def cell(text: str) -> str:
 
 def test_different_cells_are_different_keys(tmp_path: Path) -> None:
     lines = "".join(f"1,write,{cell(key)},1\n" for key in SPELLINGS)
-    history = table(tmp_path, f"process,op,key,value\n{lines}")
+    history = table(tmp_path, f"process,op,key,value\n{lines}", columns="key=key")
     assert len(set(history.key.tolist())) == len(SPELLINGS)
     keys = [(type(of.key), of.key) for of in rows(history)]
     assert keys[:4] == [(int, 7), (str, "007"), (str, "+7"), (float, 7.0)]
@@ -263,13 +263,15 @@ def test_blanks_behind_separators_are_no_part_of_cells_if_the_header_has_them(tm
 
 
 def test_columns_that_do_not_count_are_named(tmp_path: Path) -> None:
-    said = table(tmp_path, "client,op,value,start,end,color,region\n1,write,5,1,2,red,eu\n").hints["warnings"]
-    taken = "client as process, op as function, value as value, start as invoked, end as returned"
-    assert said == [f"2 columns do not count: color, region; taken: {taken}"]
-    (said, _) = table(tmp_path, "txn,op,key,color\n1,r,x,5\n").hints["warnings"]
-    assert said == "1 column does not count: color; taken: txn as transaction, op as function, key as key"
+    history = table(tmp_path, "client,op,value,start,end,color,region\n1,write,5,1,2,red,eu\n")
+    assert dict(history.account.rows()) == {
+        "read as": "process=client, function=op, value=value, invoked=start, returned=end (--columns); "
+        "unit of start and end=ns",
+        "left out": "columns color, region (not used)",
+    }
+    assert history.hints["warnings"] == ["left out: columns color, region (not used)"]
     told = table(tmp_path, "process,client,op,start,end\n1,2,read,1,2\n", columns="process=client")
-    assert told.hints["warnings"][0].startswith("1 column does not count: process; taken: client as process")
+    assert told.hints["warnings"] == ["left out: column process (not used)"]
     assert "warnings" not in table(tmp_path, "client,op,value,start,end\n1,write,5,1,2\n").hints
 
 

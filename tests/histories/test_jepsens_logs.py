@@ -114,7 +114,7 @@ def test_what_lies_beside_the_files_of_a_history_is_passed_over(tmp_path: Path) 
     (tmp_path / "run.jsonl").write_text('{"process":0,"f":"read","call":1,"return":2}\n')
     (tmp_path / "run.debug").write_text("[DEBUG] client 0 started\n")
     (tmp_path / "run.error").write_text("")
-    told = "2 files of the folder passed over: run.debug, run.error"
+    told = "left out: 2 files (of the folder: run.debug, run.error)"
     assert read(tmp_path).hints["warnings"] == [told]
     (tmp_path / "also.jsonl").write_text("damaged")
     with pytest.raises(HistoryError, match=r"also\.jsonl"):
@@ -155,4 +155,4 @@ def test_a_folder_of_jepsens_store(tmp_path: Path) -> None:
     (tmp_path / "results.edn").write_text("{:valid? true}")
     history = read(tmp_path)
     assert (history.format, len(history)) == ("jepsen-edn", 1)
-    assert history.hints["warnings"] == ["2 files of the folder passed over: history.txt, results.edn"]
+    assert history.hints["warnings"] == ["left out: 2 files (of the folder: history.txt, results.edn)"]

@@ -117,8 +117,8 @@ def test_the_unit_of_times_since_1970_is_known_by_their_size(
     assert result.verdict is VIOLATED
     assert result.history.invoke_time is not None
     assert round(int(result.history.invoke_time[0]) / 1e15) == 1700
-    unit = {1: "milliseconds", 1000: "microseconds"}.get(per_ms)
-    assert (f"{times[0]} is taken for {unit} since 1970" in warnings(result)) is (unit is not None)
+    unit = {1: "ms", 1000: "us"}.get(per_ms, "ns")
+    assert f"unit of {times[0]}={unit} since 1970" in map(str, result.account.guesses)
 
 
 def test_two_columns_of_times_come_to_one_unit(tmp_path: Path) -> None:

@@ -184,7 +184,9 @@ def test_whoever_is_killed_leaves_a_history(last: str, tmp_path: Path) -> None:
     path.write_bytes(path.read_bytes()[:-9])
     history = read(path)
     assert len(history) == 1
-    assert history.hints["warnings"] == ["the last line is incomplete, and left out: the recorder was killed"]
+    assert history.hints["warnings"] == [
+        "left out: 1 line (the last one is incomplete: the recorder was killed)"
+    ]
 
 
 FULL = """

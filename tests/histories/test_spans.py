@@ -68,9 +68,10 @@ def test_operations_are_spans_about_data(tmp_path: Path) -> None:
         (1, "get", "ok", "x", None, 1, 1, 3),
     ]
     assert history.line.tolist() == [2, 4]
-    assert history.hints["warnings"][1:] == [
-        "1 span with neither a key nor a value left out",
-        "1 span within others left out, as parts of the same operations",
+    assert list(map(str, history.account.left_out[1:])) == [
+        "1 span (exported twice)",
+        "1 span (neither a key nor a value)",
+        "1 span (within another operation)",
     ]
 
 
@@ -82,7 +83,7 @@ def test_what_a_span_does_not_say_is_not_known(tmp_path: Path) -> None:
         span("c", "", (4, 5), code=2, **PUT),
     )
     assert [history.operation(row).outcome for row in range(3)] == ["ok", "info", "info"]
-    assert any("1 get without a result" in told for told in history.hints["warnings"])
+    assert any("1 outcome (get without a result" in told for told in history.hints["warnings"])
 
 
 def test_clocks_of_several_hosts_are_a_doubt(tmp_path: Path) -> None:

@@ -201,9 +201,7 @@ def test_a_last_row_that_was_cut_off(tmp_path: Path) -> None:
 def test_which_table_of_a_database(tmp_path: Path) -> None:
     path = tmp_path / "run"
     as_sqlite(path)
-    assert read(path).hints["warnings"] == [
-        "the table requests is taken for the history; there are also users"
-    ]
+    assert read(path).hints["warnings"] == ["left out: table users (not used)"]
     assert "warnings" not in read(path, table="requests").hints
     with pytest.raises(HistoryError, match="no table 'orders'; the tables are requests, users"):
         read(path, table="orders")
@@ -234,9 +232,7 @@ def test_a_read_that_does_not_say_what_it_found_proves_nothing(tmp_path: Path) -
     silent = {"client": 1, "op": "get", "key": "x", "start": 3, "end": 4}
     history = of_json(tmp_path, write, silent, {**silent, "value": None, "start": 5, "end": 6})
     assert [of.outcome for of in rows(history)] == ["ok", "info", "ok"]
-    assert history.hints["warnings"] == [
-        "1 get without a result, which proves nothing; where nothing was found, write null"
-    ]
+    assert history.hints["warnings"] == ["left out: 1 outcome (get without a result: counted as unknown)"]
     history = of_json(tmp_path, {**silent, "arg": None}, {**silent, "op": "put", "arg": 1})
     assert [of.outcome for of in rows(history)] == ["info", "ok"], "no column has results"
 
@@ -254,7 +250,7 @@ def test_other_lines_of_a_log_are_passed_over(tmp_path: Path) -> None:
     history = of_json(tmp_path, other, CALL, other, RETURN)
     assert [(of.function, of.outcome) for of in rows(history)] == [("put", "ok")]
     assert history.line.tolist() == [2]
-    assert "2 rows passed over, which say nothing of an operation" in history.hints["warnings"]
+    assert "left out: 2 rows (no operation)" in history.hints["warnings"]
 
 
 def test_a_duration_is_no_shorter_than_it_was(tmp_path: Path) -> None:
@@ -290,7 +286,7 @@ def test_a_misspelt_column_is_not_passed_over(header: str, says: str | None, tmp
     """Without its values a history proves nothing; where another column has the role, it is only told."""
     (tmp_path / "run.csv").write_text(f"{header}\n{','.join('1' * len(header.split(',')))}\n")
     if says is None:
-        assert "1 column does not count" in read(tmp_path / "run.csv").hints["warnings"][0]
+        assert str(read(tmp_path / "run.csv").account.left_out[0]) == "column valeu (not used)"
         return
     with pytest.raises(HistoryError, match=says):
         read(tmp_path / "run.csv")
@@ -375,4 +371,4 @@ def test_what_the_operations_of_a_transaction_found(tmp_path: Path) -> None:
         tmp_path, write, {"txn": 1, "op": "r", "key": "y", "result": 2}, {"txn": 1, "op": "r", "key": "z"}
     )
     assert rows(history)[0].micro == (("w", "x", 1), ("r", "y", 2))
-    assert "1 read without a result" in history.hints["warnings"][-1]
+    assert "1 outcome (read without a result" in history.hints["warnings"][-1]

@@ -15,7 +15,7 @@ from dscheck.checker.line import Line
 from dscheck.cli.console import show, tell
 from dscheck.cli.help_sections import SectionedCommand, option
 from dscheck.cli.memory import default_memory_limit
-from dscheck.cli.reading import read_history, reading_options, spelled
+from dscheck.cli.reading import account_lines, read_history, reading_options, spelled
 from dscheck.cli.writing import check_place, check_replaceable, is_stdout
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
@@ -71,7 +71,11 @@ def convert(
     with default_memory_limit(), spelled("--to"):
         lost = _write(history, target, to, lossy, force)
     told = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"
-    lines = [Line("good", told), *(Line("warning", f"lost: {what}") for what in lost)]
+    lines = [
+        Line("good", told),
+        *account_lines(history),
+        *(Line("warning", f"lost: {what}") for what in lost),
+    ]
     show(lines, err=is_stdout(target))
 
 

@@ -13,6 +13,7 @@ from dscheck.checker.line import Line
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import option
 from dscheck.cli.options import size
+from dscheck.histories.accounting import other_warnings
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats, read
@@ -80,8 +81,13 @@ def read_history(
 
 
 def show_warnings(history: History) -> None:
-    """What its reader warns of."""
-    show(Line("warning", f"warning: {found}") for found in history.hints.get("warnings", ()))
+    """Print the reader's warnings, except those that the account repeats."""
+    show(Line("warning", f"warning: {found}") for found in other_warnings(history))
+
+
+def account_lines(history: History) -> list[Line]:
+    """Return what the reader guessed and left out, for the commands that give no verdict."""
+    return [Line("note", f"  {title:<9} {text}") for title, text in history.account.rows()]
 
 
 @contextmanager
@@ -105,8 +111,8 @@ def _mapping(_: click.Context, __: click.Parameter, text: str | None) -> dict[st
     if text is None:
         return None
     pairs = [part.partition("=") for part in text.split(",")]
-    for ours, _equals, theirs in pairs:
-        if not ours or not theirs:
+    for ours, equals, _theirs in pairs:
+        if not ours or not equals:
             raise click.BadParameter(f"{text!r}: write pairs such as process=client,function=op")
     if len({ours.strip() for ours, _equals, _theirs in pairs}) < len(pairs):
         raise click.BadParameter(f"{text!r}: one column for each role")

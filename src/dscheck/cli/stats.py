@@ -11,7 +11,7 @@ from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand
 from dscheck.cli.memory import default_memory_limit
 from dscheck.cli.outputs import JSON, Output, Outputs
-from dscheck.cli.reading import read_history, reading_options
+from dscheck.cli.reading import account_lines, read_history, reading_options
 from dscheck.histories.statistics.measuring import measure
 from dscheck.histories.statistics.terminal import lines
 
@@ -34,6 +34,7 @@ def stats(source: tuple[Path, ...], **options: Any) -> None:
     """
     wanted = _outputs.take(options, inputs=source)
     with default_memory_limit():
-        measured = measure(read_history(source, **options))
-    show(lines(measured), err=_outputs.fill_stdout(wanted))
+        history = read_history(source, **options)
+        measured = measure(history)
+    show([*lines(measured), *account_lines(history)], err=_outputs.fill_stdout(wanted))
     _outputs.write(measured, wanted)

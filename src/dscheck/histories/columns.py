@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import Reader, Unreadable
+from dscheck.histories.accounting import omitted, unused, with_account
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import Note
 from dscheck.histories.files import pieces
@@ -67,7 +68,7 @@ def history_of(
     """The history that the engine read from a file.  Raises HistoryError if it has no operations."""
     if not columns["process"]:
         raise HistoryError("the history has no operations", file=path)
-    return History(
+    history = History(
         process=_wide(columns["process"]),
         function=np.frombuffer(columns["function"], np.uint16),
         outcome=np.frombuffer(columns["outcome"], np.uint8),
@@ -90,6 +91,15 @@ def history_of(
         format=format,
         hints={**(hints or {}), **({"warnings": columns["doubts"]} if columns["doubts"] else {})},
     )
+    fields, lines, unread = columns.get("skipped", ((), 0, 0))  # a restored piece has none
+    remedy = "use history.edn, or keep only the lines of operations, without their prefix"
+    left_out = [
+        unused("field", fields),
+        omitted(lines - unread, "line", "of other loggers"),
+        omitted(unread, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
+    ]
+    history.hints.update({"partial": True} if unread else {})
+    return with_account(history, left_out=left_out, warn=bool(unread))
 
 
 def values_of(columns: Columns) -> Values:

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.checker.account import Account
+from dscheck.checker.account import Account, Omission
 from dscheck.histories.values import NIL, Codes, Values
 
 OK: Final = 0
@@ -89,6 +89,15 @@ class Event:
 
 
 @dataclass(frozen=True, slots=True)
+class OtherReadings:
+    """What else an input can mean, where its reader counted ambiguous operations as unknown."""
+
+    omissions: tuple[Omission, ...]
+    """The entries of the account that hide no violation if all of these histories hold."""
+    histories: tuple[History, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class History:
     """A history: one row per operation, in the order of invocation; n rows.
 
@@ -139,6 +148,7 @@ class History:
     `initial` (value of every key before the first write), ...; `warnings`: what its user should be told."""
     account: Account = field(default_factory=Account)
     """What the reader guessed and left out, and what the recorder could not test; `verify` adds its part."""
+    other_readings: OtherReadings | None = None
 
     def __len__(self) -> int:
         return len(self.process)

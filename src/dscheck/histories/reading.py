@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from importlib import import_module
 from itertools import pairwise
@@ -13,8 +13,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.amounts import plural
+from dscheck.checker.account import Omission
 from dscheck.checker.stored import RUN
+from dscheck.histories.accounting import omitted, with_account
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.files import head, seekable
 from dscheck.histories.history import History
@@ -58,12 +59,13 @@ _IF_NAMED: Final = 1
 """What speaks for a table whose columns its user has to name."""
 _WHOLE: Final = ("history.edn", "history.jsonl")
 """Files that hold all of a history, whatever is beside them."""
+_TABLES: Final = (".csv", ".tsv")
 _RUN: Final = "run.json"
 """What `dscheck record` leaves beside each history."""
 _BY_CHANCE: Final = 20
 """What may speak for a format though the file is something else."""
 _NAMED: Final = 3
-"""Files that a warning names."""
+"""Files that the account names."""
 
 
 class Format(NamedTuple):
@@ -105,7 +107,7 @@ def read(
 
     Gzip is recognised, and pipes are copied first.  `options` are those of the format's reader.  Raises
     HistoryError for whatever cannot be read, is of no known format, or is a history that no system can
-    produce.  What a user should know of how it was read is in `hints["warnings"]`.
+    produce.  Its `account` lists what was guessed and left out; `hints["warnings"]` has other remarks too.
 
     `max_line` limits the bytes of a line (default: 1 GiB), and `max_size` the decompressed bytes of a file
     (default: 1 GiB or 100 times its stored size, whichever is more).
@@ -129,11 +131,21 @@ def _history_in(source: Source | Sequence[Source], format: str | None, options: 
             raise error.at(paths[0]) from error.__cause__
         except RecursionError as error:
             raise HistoryError("values are nested too deeply", file=paths[0]) from error
-        if others:
-            names = ", ".join(path.name for path in others[:_NAMED]) + (", ..." if others[_NAMED:] else "")
-            told = f"{plural(len(others), 'file')} of the folder passed over: {names}"
-            history.hints["warnings"] = [*history.hints.get("warnings", ()), told]
-        return history
+        return with_account(history, left_out=_other_files(others, found[0]))
+
+
+def _other_files(others: Sequence[Path], read: Path) -> Iterator[Omission]:
+    """Yield the files of a folder that were not read; some may be other parts of the history."""
+    similar = [
+        path
+        for path in others
+        if path.suffix in (read.suffix, *_TABLES) and max(_scores(path).values()) > _BY_CHANCE
+    ]
+    rest = [path for path in others if path not in similar]
+    for paths, may_hide in ((rest, False), (similar, True)):
+        names = ", ".join(path.name for path in paths[:_NAMED]) + (", ..." if paths[_NAMED:] else "")
+        remedy = "give the files of the history by name" if may_hide else ""
+        yield omitted(len(paths), "file", f"of the folder: {names}", remedy=remedy, may_hide=may_hide)
 
 
 def only_file(source: Source | Sequence[Source]) -> Path:

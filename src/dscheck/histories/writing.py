@@ -42,7 +42,9 @@ def write(
         with whole(path) as draft:
             with _opened(draft, binary=getattr(module, "BINARY", False)) as file:
                 module.write(history, file)
-            lost = losses(history, module.read(draft))
+            again = module.read(draft)
+            doubts = (doubt for doubt in history.account.doubts if doubt not in again.account.doubts)
+            lost = [*losses(history, again), *(f"the doubt that {doubt.reason}" for doubt in doubts)]
             if lost and not lossy:
                 what = f"{name} would lose {', '.join(lost)}"
                 raise HistoryError(what, fix="allow it with {lossy=True}, or choose another format")

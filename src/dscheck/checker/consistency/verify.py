@@ -46,6 +46,7 @@ from dscheck.checker.consistency.levels import (
 from dscheck.checker.consistency.linearizability import check as linearizability
 from dscheck.checker.consistency.linearizability.reasons import with_initial_value_advice
 from dscheck.checker.consistency.pieces.verify import verify_in_pieces
+from dscheck.checker.consistency.readings import without_cleared_doubts
 from dscheck.checker.consistency.sessions import check as sessions
 from dscheck.checker.consistency.sessions.accesses import CAS, READS, WRITES
 from dscheck.checker.consistency.sessions.sets import check as sets
@@ -131,8 +132,8 @@ def _verify_whole(
     allow_vacuous: bool,
 ) -> Verification:
     """Check a history that is in memory; `began` is the `perf_counter` from which the duration counts."""
-    if not isinstance(model, Specification):
-        history = with_our_names(history, model)
+    given = model
+    history = _with_our_names(history, given)
     asked = list(dict.fromkeys(resolve(name) for name in consistency))
     try:
         with _limited(time, memory, is_small=len(history) < _SMALL) as limit:
@@ -147,6 +148,9 @@ def _verify_whole(
     except LimitReached as reached:
         return undecided(history, f"{reached} before anything was judged", consistency)
     account = account_of(history, datatype, model, checks.strongest_of)
+    account = without_cleared_doubts(
+        account, history, judgements, lambda other: checks.levels_of(_with_our_names(other, given), asked)
+    )
     known = checks.implications
     judgements = with_implied_verdicts(judgements, known)
     about = tuple(name for name, _ in asked) or _default_levels(checks.default()[0], judgements)
@@ -179,6 +183,10 @@ def _limited(time: float | None, memory: int | None, *, is_small: bool) -> Itera
 
 def _is_small(file: Path) -> bool:
     return file.is_file() and file.stat().st_size < 100 * _SMALL
+
+
+def _with_our_names(history: History, model: str | Specification | None) -> History:
+    return history if isinstance(model, Specification) else with_our_names(history, model)
 
 
 def _file(history: object) -> Source:
@@ -264,10 +272,15 @@ class HistoryChecks:
 
     def strongest_of(self, other: History) -> list[Judgement]:
         """Check another history of the same data type at the default level."""
+        return self.levels_of(other, [self.default()])
+
+    def levels_of(self, other: History, asked: Sequence[tuple[str, Family]]) -> list[Judgement]:
+        """Check another history of the same data type at these levels, or else at all that it can decide."""
         if not self._stopped:
             with suppress(LimitReached), limited(self._limit.seconds):
                 checks = HistoryChecks(other, self.specification, self.datatype, self._limit)
-                return checks.by_family([self.default()])
+                found = checks.by_family(asked) if asked else checks.everything()
+                return list(with_implied_verdicts(found, checks.implications))
         return []
 
     def _levels(self) -> list[str]:

@@ -28,6 +28,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.histories.accounting import omitted, with_account
 from dscheck.histories.files import content
 from dscheck.histories.formats.foreign import transactions
 from dscheck.histories.history import READ, WRITE, History, MicroOperations
@@ -83,7 +84,10 @@ def _without_writers(history: History) -> History:
     texts = [values.code(f"hash {values.value(int(code))}") for code in hashes]
     value[at] = np.array(texts, np.int64)[which]
     history.hints["notes"]["reads of hashes"] = len(at)
-    return replace(history, micro=replace(micro, value=value))
+    hashes_read = omitted(len(at), "read", "of a hash whose writer may be in a missing file")
+    return with_account(
+        replace(history, micro=replace(micro, value=value)), left_out=[hashes_read], warn=False
+    )
 
 
 def _own(micro: MicroOperations) -> npt.NDArray[np.bool_]:

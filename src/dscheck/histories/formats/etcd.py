@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from dscheck.checker.amounts import plural
+from dscheck.histories.accounting import omitted, unused, with_account
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.json_objects import Object, first_objects, objects
@@ -56,12 +57,23 @@ def read(path: Path) -> History:
         (who, [of for of in micro if of and of[1] not in leased], *told) for who, micro, *told in known
     ]
     into = _built(Builder(path.name, NAME), [operation for operation in counted if operation[1]])
-    into.hints["warnings"] = ["revisions, and conditions of transactions, are not looked at"]
-    if leased:
-        into.hints["warnings"].append(f"{plural(len(leased), 'key')} with a lease left out: they may vanish")
-    if lost := sum(of is None for _, micro, *_ in known for of in micro):
-        into.hints["warnings"].append(f"{plural(lost, 'read')} of a range or an earlier revision left out")
-    return into.build()
+    accesses = [of for _, micro, *_ in known for of in micro]
+    remedy = "record a run without them"
+    left_out = [
+        unused("field", ["Revision", "Conditions"]),
+        omitted(sum(not micro for _, micro, *_ in known), "request", "about no key"),
+        omitted(
+            accesses.count(None), "read", "of a range or an earlier revision", remedy=remedy, may_hide=True
+        ),
+        omitted(
+            sum(bool(of and of[1] in leased) for of in accesses),
+            "operation",
+            f"on {plural(len(leased), 'key')} with a lease, which may vanish",
+            remedy=remedy,
+            may_hide=True,
+        ),
+    ]
+    return with_account(into.build(), left_out=left_out)
 
 
 def _built(into: Builder, operations: Sequence[Any]) -> Builder:

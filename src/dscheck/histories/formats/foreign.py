@@ -10,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import MalformedFile, read_foreign
+from dscheck.histories.accounting import initial_guess, omitted, with_account
 from dscheck.histories.columns import atoms_of
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.files import content
@@ -87,7 +88,7 @@ def transactions_from_zero(name: str, paths: Sequence[Path], *, binary: bool = F
     assert micro is not None
     if _starts_at_zero(history, micro):
         history.hints["initial"] = 0
-    return history
+    return with_account(history, guesses=initial_guess(history))
 
 
 def _starts_at_zero(history: History, micro: MicroOperations) -> bool:
@@ -109,7 +110,11 @@ def _history(
 ) -> History:
     count = len(columns["process"])
     notes = dict(found["notes"])
-    return History(
+    left_out = [
+        omitted(notes.pop("reads that were aborted", 0), "read", "aborted"),
+        omitted(notes.get("fence reads", 0), "read", "of garbage collection"),
+    ]
+    history = History(
         process=columns["process"],
         function=np.frombuffer(found["function"], np.uint16),
         outcome=np.frombuffer(found["outcome"], np.uint8),
@@ -126,3 +131,4 @@ def _history(
         hints={**hints, **({"notes": notes} if notes else {})},
         **attributes,
     )
+    return with_account(history, left_out=left_out, warn=False)

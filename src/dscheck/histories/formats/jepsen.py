@@ -8,6 +8,8 @@ from typing import Any
 
 import numpy as np
 
+from dscheck.checker.account import Guess
+from dscheck.histories.accounting import initial_guess, omitted, with_account
 from dscheck.histories.columns import (
     Columns,
     Parse,
@@ -16,7 +18,7 @@ from dscheck.histories.columns import (
     values_of,
 )
 from dscheck.histories.faults import nemesis_faults
-from dscheck.histories.formats.draining import without_drains
+from dscheck.histories.formats.draining import DRAIN, without_drains
 from dscheck.histories.history import ALL, APPEND, OK, READ, SCAN, WRITE, History
 
 
@@ -32,6 +34,11 @@ def load(path: Path, shape: str, parse: Parse, *, format: str) -> History:
         values=values,
     )
     history.hints.update(_hints(history, columns))
+    guesses = [Guess("value", "[key value]")] if columns["paired"] else []
+    guesses += [Guess("lists that are read", "sets")] if columns["is_set"] else []
+    guesses += [Guess(DRAIN, "a dequeue of each element")] if DRAIN in history.functions else []
+    notes = omitted(len(columns["notes"]), "event", "of the nemesis")
+    history = with_account(history, guesses=[*guesses, *initial_guess(history)], left_out=[notes], warn=False)
     return without_drains(_with_whole_scans(history))
 
 

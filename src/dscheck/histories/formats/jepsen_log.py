@@ -12,6 +12,8 @@ import re
 from pathlib import Path
 from typing import Final
 
+from dscheck.checker.account import Guess
+from dscheck.histories.accounting import initial_guess, with_account
 from dscheck.histories.columns import Parse, parsed
 from dscheck.histories.files import head as beginning
 from dscheck.histories.formats.jepsen import load
@@ -40,4 +42,5 @@ def read(path: Path, parse: Parse = parsed) -> History:
     history = load(path, "log", parse, format=NAME)
     if _OF_ETCD.search(beginning(path)) and set(history.functions) <= {"read", "write", "cas"}:
         history.hints.update(datatype="cas-register", initial=None)
+        return with_account(history, guesses=[Guess("cas :fail", "false"), *initial_guess(history)])
     return history

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.histories.accounting import omitted, with_account
 from dscheck.histories.columns import (
     Columns,
     Parse,
@@ -83,8 +84,6 @@ def read(
     found = header_warnings(fields)
     if ends_early:
         found.append("the recorder could not write on, and nothing is said to hold of the rest")
-    elif truncated and columns["ends_in_line"]:
-        found.append("the last line is incomplete, and left out: the recorder was killed")
     history = history_of(
         columns,
         path=path,
@@ -94,7 +93,10 @@ def read(
         values=values,
         ordered_in_time=fields.get("ordered_in_time", True),
     )
-    history = replace(history, account=stored_account(fields, path))
+    history = replace(history, account=stored_account(fields, path) + history.account)
+    is_cut = truncated and not ends_early and columns["ends_in_line"]
+    cut = omitted(int(is_cut), "line", "the last one is incomplete: the recorder was killed")
+    history = with_account(history, left_out=[cut])
     _check_processes(history, columns)
     if "clock" not in fields and (unit := _other_unit(history)):
         history.hints["looks_like"] = unit

@@ -21,6 +21,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any, Final
 
+from dscheck.histories.accounting import initial_guess, unused, with_account
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.files import content
@@ -30,6 +31,7 @@ from dscheck.histories.history import APPEND, OK, READ, WRITE, History
 NAME: Final = "timekiller"
 SUMMARY: Final = "JSON transactions with start and commit timestamps, as TimeKiller (Chronos, Aion) has them"
 
+_USED: Final = {"tid", "sid", "sno", "sts", "cts", "ops"}
 _FIELDS: Final = (b'"sts"', b'"cts"', b'"ops"', b'"sid"')
 _KINDS: Final = {"w": "w", "write": "w", "r": "r", "read": "r", "a": "append", "append": "append"}
 _FIX: Final = 'a transaction has "sid", "sts" and "cts" of the form {"p": 1, "l": 0}, and "ops"'
@@ -66,7 +68,10 @@ def read(path: Path, *, initial: int | None = None) -> History:
     if not is_list:
         start = _initial(micros) if initial is None else initial
         into.hints.update({} if start is None else {"initial": start})
-    return into.build()
+    history = into.build()
+    others = dict.fromkeys(name for _, fields in found for name in fields if name not in _USED)
+    guesses = initial_guess(history) if initial is None else []
+    return with_account(history, guesses=guesses, left_out=[unused("field", others)], warn=False)
 
 
 def _transactions(path: Path) -> Iterator[tuple[int, dict[str, Any]]]:

@@ -2,6 +2,7 @@
 
 # The data flows down this list, and so do the imports:
 #
+#   statuses         what status words, codes and error messages mean
 #   cells            one cell: values, times, outcomes
 #   mapping          which column plays which role
 #   parts            columns within columns
@@ -9,6 +10,9 @@
 #   table            the rows, and what their cells say
 #   durations        times that are told as one time and a duration
 #   calls_and_returns   which column tells them apart
+#   outcome_columns  which columns say how operations ended
+#   endings          outcomes, under each reading of what is ambiguous
+#   missed_roles     unused columns that may change the verdict
 #   operations, events, transactions   the shapes of rows
 #   tables           a history from a table of any shape
 #   comma_separated  CSV, TSV and their kin, read and written

@@ -7,8 +7,9 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import UNSAID, outcome
+from dscheck.histories.formats.columns.cells import UNSAID
 from dscheck.histories.formats.columns.mapping import assign
+from dscheck.histories.formats.columns.statuses import known_status, word_of
 from dscheck.histories.formats.columns.table import Table
 
 CALLS: Final = {
@@ -27,11 +28,6 @@ _FEW: Final = 5
 """Words that a column may have for calls and returns, if nobody knows them."""
 
 
-def word_of(cell: Any) -> str:
-    """What a cell says of its row, in small letters."""
-    return str(cell).strip().removeprefix(":").lower()
-
-
 def with_events(table: Table) -> Table:
     """The table, in which the column that tells calls from returns is the event, if there is one.
 
@@ -40,7 +36,7 @@ def with_events(table: Table) -> Table:
     if "event" in table.roles.told:
         return table
     telling: dict[str, tuple[list[str], list[bool]]] = {}
-    for header, cells in free_columns(table):
+    for header, cells in _free_columns(table):
         words = [word_of(cell) for cell in cells]
         known = set(words)
         if known & CALLS and known - CALLS and all(map(_is_known, known)):
@@ -56,7 +52,7 @@ def with_events(table: Table) -> Table:
     return replace(table, roles=assign(table.roles.headers, {**table.roles.told, "event": most}))
 
 
-def free_columns(table: Table) -> Iterator[tuple[str, Sequence[Any]]]:
+def _free_columns(table: Table) -> Iterator[tuple[str, Sequence[Any]]]:
     """The columns that may say of a row what it is, by their headers."""
     taken = {at for role, at in table.roles.columns.items() if role in _NO_EVENT}
     taken -= set(table.roles.rivals.get("function", ()))
@@ -67,19 +63,14 @@ def free_columns(table: Table) -> Iterator[tuple[str, Sequence[Any]]]:
 
 def _is_known(word: str) -> bool:
     """Whether a word is that of a call or a return."""
-    if word in CALLS or word in RETURNS:
-        return True
-    try:
-        return outcome(word) is not None
-    except ValueError:
-        return False
+    return word in CALLS or word in RETURNS or known_status(word) is not None
 
 
 def _check(table: Table) -> None:
     """Raises HistoryError where each operation seems to have two rows, and nobody knows which is the call."""
     if table.has("event") or table.has("call", "time") or not table.has("process", "function"):
         return
-    for header, cells in free_columns(table):
+    for header, cells in _free_columns(table):
         words = [word_of(cell) for cell in cells if cell is not UNSAID]
         known = set(words)
         strange = next((word for word in words if not _is_known(word)), "")

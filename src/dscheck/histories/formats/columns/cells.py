@@ -14,6 +14,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Final
 
+from dscheck.histories.formats.columns.statuses import Status, error_meaning, known_status, word_of
 from dscheck.histories.formats.encoding import fraction
 from dscheck.histories.history import FAIL, INFO, OK
 
@@ -31,8 +32,11 @@ OTHER_NOTHINGS: Final = {
     "(null)",
 }
 """What Go, redis-cli, dumps of databases and others print for nothing; a value may look so, too."""
+NOT_AVAILABLE: Final = {"NaN", "nan", "<NA>", "NA"}
+"""The same of pandas and R."""
 _EMPTY: Final = {*_NOTHING, *OTHER_NOTHINGS}
 """All that is nothing where no value can be."""
+_BLANK: Final = _EMPTY | NOT_AVAILABLE
 _TRUTHS: Final = (("true", "false"), ("True", "False"), ("TRUE", "FALSE"))
 _CANONICAL: Final[Mapping[str, bool]] = {"true": True, "false": False}
 """The truth values of names, and of values unless a table spells them otherwise."""
@@ -41,6 +45,7 @@ _INTEGER: Final = re.compile(r"-?[1-9][0-9]{0,999}|0")
 _FLOAT: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?(e[+-]?[0-9]+)?")
 _WHOLE: Final = re.compile(r"[+-]?[0-9]{1,1000}")
 _DECIMAL: Final = re.compile(r"[+-]?([0-9]+\.[0-9]*|\.?[0-9]+)([eE][+-]?[0-9]{1,4})?")
+_ROUNDED: Final = re.compile(r"\s*[1-9](\.[0-9]{1,5})?E\+1[0-9]\s*")
 _WITH_FRACTION: Final = re.compile(
     r"(?P<seconds>[^.,]+[^0-9+-][0-9]{2}(:?)[0-9]{2}\2[0-9]{2})[.,](?P<digits>[0-9]+)(?P<zone>Z|[+-][0-9:]+)?"
 )
@@ -55,18 +60,6 @@ _POINT: Final = re.compile("[.,]")
 _FINEST: Final = 9
 """Digits of a second that nanoseconds have."""
 _DIGITS: Final = 4000
-_OUTCOMES: Final = {
-    OK: ("ok", "true", "1", "success", "succeeded", "committed", "commit", "done", "unset"),
-    FAIL: ("fail", "failed", "aborted", "abort", "rejected"),
-    INFO: (
-        *("info", "unknown", "timeout", "timed_out", "pending", "crashed", "error", "exception"),
-        *("indeterminate", "cancelled", "canceled", "unavailable", "deadline_exceeded", "false", "0"),
-    ),
-}
-_MEANINGS: Final = {word: outcome for outcome, words in _OUTCOMES.items() for word in words}
-"""How tables say what became of an operation; an error alone does not prove that nothing happened."""
-_HTTP: Final = re.compile("[2-5][0-9]{2}")
-"""A status of HTTP; whatever is no success does not prove that nothing happened."""
 UNITS: Final = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000}
 _MOST: Final = 2**62
 
@@ -298,7 +291,7 @@ def whole_digits(cell: Any) -> int | None:
 
 def is_error(cell: Any) -> bool:
     """Whether a cell names an error: it has neither nothing in it, nor false, nor 0."""
-    if isinstance(cell, str) and cell.strip() in _EMPTY:
+    if is_empty(cell):
         return False
     try:
         return bool(value(cell, _EVERY_TRUTH))
@@ -306,31 +299,55 @@ def is_error(cell: Any) -> bool:
         return True
 
 
-def outcome(cell: Any) -> int | None:
-    """OK, FAIL or INFO; None for an empty cell.  Raises ValueError for other words."""
-    if cell is None or (isinstance(cell, str) and cell.strip() in _EMPTY):
+def status(cell: Any) -> Status | None:
+    """Return the meaning of a cell of the outcome column, None if it is empty.  Raises ValueError."""
+    if is_empty(cell):
         return None
-    word = str(cell).strip().lower().removeprefix(":")
-    if _HTTP.fullmatch(word):
-        return OK if word.startswith("2") else INFO
-    if word not in _MEANINGS:
+    word = word_of(cell)
+    if (found := known_status(word)) is None:
         raise ValueError(
             f"{word[:40]!r} is no outcome; those are ok, fail and info, and words such as success"
         )
-    return _MEANINGS[word]
+    return found
+
+
+def error_status(cell: Any) -> Status | None:
+    """Return the meaning of a cell of an error column, None if there was no error."""
+    return error_meaning(word_of(cell)) if is_error(cell) else None
+
+
+def outcome(cell: Any) -> int | None:
+    """OK, FAIL or INFO, whatever the function was; None for an empty cell.  Raises ValueError."""
+    found = status(cell)
+    return found and {Status.OK: OK, Status.FAILED: FAIL}.get(found, INFO)
+
+
+def is_empty(cell: Any) -> bool:
+    """Whether a cell has nothing in it, or a word for nothing."""
+    return cell is None or (isinstance(cell, str) and cell.strip() in _BLANK)
+
+
+def is_rounded(cell: Any) -> bool:
+    """Whether a cell is a large number that a spreadsheet has cut to six digits, such as 1.70963E+12."""
+    return isinstance(cell, str) and bool(_ROUNDED.fullmatch(cell))
 
 
 __all__ = [
     "DECODER",
+    "NOT_AVAILABLE",
     "OTHER_NOTHINGS",
     "UNITS",
     "UNSAID",
     "decimals",
+    "error_status",
+    "is_empty",
     "is_error",
     "is_fraction",
+    "is_rounded",
     "moment",
     "name_of",
     "outcome",
+    "status",
     "text_of",
     "truths",
     "value",

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck.checker.account import Guess
+from dscheck.histories.accounting import unused, with_account
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.libraries import AT_ONCE
 from dscheck.histories.formats.columns.mapping import is_history, parse
@@ -40,11 +42,8 @@ def history_in(
             column += more
     count = len(cells[0])
     history = history_of(Table.of(path, format, list(headers), cells, range(1, count + 1), wanted))
-    if table is None and len(known) > 1:
-        others = ", ".join(other for other in known if other != name)
-        said = f"the table {name} is taken for the history; there are also {others}"
-        history.hints["warnings"] = [said, *history.hints.get("warnings", ())]
-    return history
+    others = unused("table", [other for other in known if other != name])
+    return with_account(history, guesses=[Guess("table", name, "--table")], left_out=[others], warn=not table)
 
 
 def _headers(database: Any, table: str) -> dict[str, str]:

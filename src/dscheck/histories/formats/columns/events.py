@@ -10,17 +10,19 @@ import numpy as np
 
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.calls_and_returns import CALLS, RETURNS, word_of
-from dscheck.histories.formats.columns.cells import UNSAID, outcome
-from dscheck.histories.formats.columns.table import FINDING, READING, Table, silent
+from dscheck.histories.formats.columns.calls_and_returns import CALLS, RETURNS
+from dscheck.histories.formats.columns.cells import UNSAID, status
+from dscheck.histories.formats.columns.endings import Endings
+from dscheck.histories.formats.columns.statuses import Status, word_of
+from dscheck.histories.formats.columns.table import FINDING, READING, Table
 from dscheck.histories.history import INFO, NEVER, OK, History
 
 
 class _Event(NamedTuple):
-    """A row: a call if there is no outcome."""
+    """A row: a call if there is no status."""
 
     row: int
-    outcome: int | None
+    status: Status | None
     time: int | None
 
 
@@ -38,7 +40,7 @@ def has_numbered_calls(table: Table) -> bool:
     return set(counts.values()) == {1, 2} or set(counts.values()) == {2}
 
 
-def events(table: Table) -> History:
+def events(table: Table, endings: Endings) -> History:
     """The history in a table with an event a row."""
     into = Builder(table.name, table.format)
     joined = table.values("call" if table.has("call") else "process")
@@ -48,7 +50,7 @@ def events(table: Table) -> History:
     processes = table.values("process") if table.has("process") else joined
     functions, keys, told = table.functions, table.values("key"), table.values("value")
     arguments, results = table.values("argument"), table.values("result")
-    tells, untold = table.tells(), list[str]()
+    tells = table.tells()
     pending: dict[int, _Pending] = {}
     for row, known, moment in _events(table, joined):
         line, name, who = table.lines[row], functions[row], into.values.code(joined[row])
@@ -76,11 +78,12 @@ def events(table: Table) -> History:
         if moment is not None and began is not None and moment < began:
             raise HistoryError("it returns before it is invoked", line=line)
         result = results[row] if table.has("result") else told[row] if function in READING else None
-        if known == OK and function in FINDING and not tells[row]:
-            known = INFO
-            untold.append(function)
-        into.respond(asked, result, outcome=known, at=moment)
-    into.hints["warnings"] = silent(untold)
+        outcome, implied = endings.of(row, function, known)
+        if implied is not None:
+            (result,) = implied
+        elif outcome == OK and function in FINDING and not tells[row] and endings.lacks_result(function):
+            outcome = INFO
+        into.respond(asked, result, outcome=OK if outcome is None else outcome, at=moment)
     return into.build()
 
 
@@ -97,7 +100,6 @@ def _events(table: Table, joined: Sequence[Any]) -> Iterator[_Event]:
     if times is not None and table.has("call"):
         rows = np.argsort(times, kind="stable").tolist()
     words = table.cells("event")
-    outcomes = table.outcomes()
     called: set[str] = set()
     for row in rows:
         word = "return" if str(joined[row]) in called else "call"
@@ -109,8 +111,8 @@ def _events(table: Table, joined: Sequence[Any]) -> Iterator[_Event]:
             yield _Event(row, None, moment)
             continue
         try:
-            known = outcomes[row] if word in RETURNS or outcomes[row] == INFO else outcome(word)
+            known = None if word in RETURNS else status(word)
         except ValueError as error:
             what = f"{error}; of calls: {', '.join(sorted(CALLS))}"
             raise HistoryError(what, line=table.lines[row]) from None
-        yield _Event(row, OK if known is None else known, moment)
+        yield _Event(row, known or Status.OK, moment)

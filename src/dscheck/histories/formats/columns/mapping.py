@@ -137,17 +137,21 @@ class Roles:
     def check_spelling(self) -> None:
         """Raises HistoryError for a column whose header is nearly that of a role that no column has.
 
-        Without it, nothing that was read there could be wrong.
+        Without it, nothing that was read there could be wrong.  A header that means something else, or
+        that only contains the name of a role, is no misspelling.
         """
-        free = [at for at in range(len(self.headers)) if at not in self.columns.values()]
-        missing = [role for role in _TELLING if role not in self.columns]
-        for at in free:
+        known = {name for names in ROLES.values() for name in names}
+        missing = [role for role in _TELLING if role not in self.columns and role not in self.told]
+        for at, word in enumerate(map(_word, self.headers)):
+            if at in self.columns.values() or word in known:
+                continue
             for role in missing:
-                if near := get_close_matches(_word(self.headers[at]), ROLES[role], 1, _NEAR):
+                names = [name for name in ROLES[role] if abs(len(name) - len(word)) < 2]
+                if near := get_close_matches(word, names, 1, _NEAR):
                     header = self.headers[at].strip()
                     what = f"a column {header!r}, and none is the {role}"
                     fix = f"if it is, rename it to {near[0]}, or say so: {{columns={role}={header}}}"
-                    raise HistoryError(what, fix=fix)
+                    raise HistoryError(what, fix=f"{fix}; if no column is, {{columns={role}=}}")
 
     def listed(self) -> str:
         """All columns, for messages."""
@@ -159,13 +163,21 @@ class Roles:
         return ", ".join(f"{self.headers[at].strip()} as {role}" for at, role in taken)
 
     def unused(self, used: Collection[str]) -> list[str]:
-        """The headers of the columns that say nothing that counts."""
+        """The headers of the columns that play none of these roles."""
+        return [self.headers[at].strip() for at in self.free(used)]
+
+    def free(self, used: Collection[str]) -> list[int]:
+        """The columns that play none of these roles."""
         taken = {at for role, at in self.columns.items() if role in used}
-        return [header.strip() for at, header in enumerate(self.headers) if at not in taken]
+        taken.update(self.rivals.get("error", ()))
+        return [at for at in range(len(self.headers)) if at not in taken]
 
 
 def parse(columns: str | Mapping[str, str] | None) -> dict[str, str]:
-    """`process=client,function=op` as a dictionary.  Raises HistoryError for what is none."""
+    """`process=client,function=op` as a dictionary; after `key=`, no column is the key.
+
+    Raises HistoryError for what is none.
+    """
     if columns is None:
         return {}
     if isinstance(columns, Mapping):
@@ -191,6 +203,8 @@ def assign(headers: Sequence[str], wanted: Mapping[str, str]) -> Roles:
     """Who plays what: as wanted, then by the headers.  Raises HistoryError for missing columns."""
     columns: dict[str, int] = {}
     for role, name in wanted.items():
+        if not name:
+            continue
         places = [at for at, header in enumerate(headers) if header.strip() == name]
         if len(places) != 1:
             what = f"there is no column {name!r}" if not places else f"two columns are called {name!r}"
@@ -200,7 +214,7 @@ def assign(headers: Sequence[str], wanted: Mapping[str, str]) -> Roles:
     if _OURS.keys() <= set(map(_word, headers)):
         meanings |= _OURS
     free = [(_role(name, meanings), at) for at, name in enumerate(headers) if at not in columns.values()]
-    found = {role: [at for of, at in free if of == role] for role in ROLES if role not in columns}
+    found = {role: [at for of, at in free if of == role] for role in ROLES if role not in wanted}
     columns |= {role: places[0] for role, places in found.items() if places}
     rivals = {role: places for role, places in found.items() if len(places) > 1}
     happened = [at for of, at in free if of == "event"]
@@ -221,8 +235,14 @@ def assign(headers: Sequence[str], wanted: Mapping[str, str]) -> Roles:
 
 def is_history(headers: Sequence[str], wanted: Mapping[str, str]) -> bool:
     """Whether a table with these columns says what was asked, and by whom or when."""
-    known = assign(headers, wanted).columns.keys() if set(wanted.values()) <= set(headers) else set[str]()
+    has_all = set(wanted.values()) <= {*headers, ""}
+    known = assign(headers, wanted).columns.keys() if has_all else set[str]()
     return any(enough <= known for enough in _ENOUGH)
+
+
+def words_in(header: str) -> set[str]:
+    """Split a header into lower-case words: `httpStatus` and `http_status` give the same."""
+    return {word.lower() for word in re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", header)}
 
 
 def _word(header: str) -> str:
@@ -234,6 +254,8 @@ def _role(header: str, meanings: Mapping[str, str]) -> str | None:
     """What a column says by its header: as a whole, or by its last parts, as in `request.key`."""
     parts = [_word(part) for part in header.split(".")]
     ends = ["".join(parts[at:]) for at in range(len(parts))]
+    if ends[0] in ("request", "response") and _UNIT.search(header.strip()):
+        return None  # `response_ms` is a latency, not a result
     if ends[0] in meanings:
         return meanings[ends[0]]
     for part in parts[:-1]:
@@ -245,4 +267,4 @@ def _role(header: str, meanings: Mapping[str, str]) -> str | None:
     return next((meanings[end] for end in ends if end in meanings), None)
 
 
-__all__ = ["ROLES", "Roles", "assign", "is_history", "parse"]
+__all__ = ["ROLES", "Roles", "assign", "is_history", "parse", "words_in"]

@@ -12,13 +12,14 @@ from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import value
 from dscheck.histories.formats.columns.durations import both_times, doubts
+from dscheck.histories.formats.columns.endings import Endings, Reading
 from dscheck.histories.formats.columns.mapping import assign
-from dscheck.histories.formats.columns.table import FINDING, FIX, READING, Table, kind, silent
+from dscheck.histories.formats.columns.table import FINDING, FIX, READING, Table, kind
 from dscheck.histories.history import INFO, NEVER, OK, History, MicroOperations
-from dscheck.histories.values import NIL, Values
+from dscheck.histories.values import NIL, Codes, Values
 
 
-def operations(table: Table) -> History:
+def operations(table: Table, endings: Endings) -> History:
     """The history in a table with an operation a row."""
     values = Values()
     count = len(table.lines)
@@ -35,10 +36,8 @@ def operations(table: Table) -> History:
         argument = np.where(reading, NIL, told)
     if not table.has("result"):
         result = np.where(reading, told, NIL)
-    began, ended = _both_times(table)
-    outcomes = _outcomes(table, ended)
-    untold = (outcomes == OK) & np.array([name in FINDING for name in names])[numbers] & ~table.tells()
-    outcomes[untold] = INFO
+    began, ended = intervals(table)
+    outcomes = _outcomes(table, endings, ended, result, values)
     ordered = began is not None and ended is not None
     if began is None or ended is None:
         began, ended = 2 * np.arange(count), 2 * np.arange(count) + 1
@@ -73,7 +72,7 @@ def operations(table: Table) -> History:
         commit_stamp=None if stamps[1] is None else stamps[1][rows],
         name=table.name,
         format=table.format,
-        hints={"warnings": [*doubts(table), *silent(names[number] for number in numbers[untold])]},
+        hints={"warnings": doubts(table)},
     )
 
 
@@ -88,7 +87,7 @@ def _functions(table: Table) -> tuple[tuple[str, ...], npt.NDArray[np.uint16]]:
     return tuple(numbers), np.array([numbers[name] for name in asked], np.uint16)
 
 
-def _both_times(table: Table) -> tuple[npt.NDArray[np.int64] | None, npt.NDArray[np.int64] | None]:
+def intervals(table: Table) -> tuple[npt.NDArray[np.int64] | None, npt.NDArray[np.int64] | None]:
     """When operations were invoked and when they returned; neither where no column says so."""
     began, ended = table.times("invoked"), table.times("returned")
     takes_duration = table.has("duration") and (began is None or ended is None)
@@ -119,15 +118,30 @@ def _both_times(table: Table) -> tuple[npt.NDArray[np.int64] | None, npt.NDArray
     return began, ended
 
 
-def _outcomes(table: Table, ended: npt.NDArray[np.int64] | None) -> npt.NDArray[np.uint8]:
-    """What the table says; where it says nothing, ok if it says when it returned."""
-    found = table.outcomes()
-    returned = np.ones(len(found), bool) if ended is None else ended != NEVER
-    known = np.array([OK if of is None else of for of in found], np.uint8)
-    told = np.array([of is not None for of in found])
-    if (wrong := np.flatnonzero(~returned & (known != INFO) & told)).size:
-        raise HistoryError("it has an outcome, and no time of return", line=table.lines[wrong[0]])
-    return np.where(returned, known, np.uint8(INFO))
+def _outcomes(
+    table: Table, endings: Endings, ended: npt.NDArray[np.int64] | None, results: Codes, values: Values
+) -> npt.NDArray[np.uint8]:
+    """Return the outcomes, and put the results that a status implies into `results`.
+
+    A row without a status is ok if it has a time of return.
+    """
+    count = len(table.lines)
+    functions = table.functions if table.has("function") else ["txn"] * count
+    returned = [True] * count if ended is None else (ended != NEVER).tolist()
+    tells, found = table.tells().tolist(), []
+    for row, function in enumerate(functions):
+        outcome, result = endings.of(row, function)
+        if not returned[row]:
+            if outcome not in (None, INFO) and endings.reading is Reading.CAUTIOUS:
+                raise HistoryError("it has an outcome, and no time of return", line=table.lines[row])
+            outcome = INFO
+        elif result is not None:
+            results[row] = values.code(result[0])
+        elif outcome in (None, OK):
+            is_unknown = not tells[row] and function in FINDING and endings.lacks_result(function)
+            outcome = INFO if is_unknown else OK
+        found.append(outcome)
+    return np.array(found, np.uint8)
 
 
 def _inside(table: Table, values: Values) -> list[list[tuple[int, int, int]]]:

@@ -6,6 +6,7 @@ for the function, the name of the span is it.  Conventions:
 
 * A span within an operation is a part of it: what counts is what the client saw.
 * A span with the status error may have happened or not: info.  So is one without an end.
+* If spans were sampled, operations are missing: the history is partial, and cannot hold.
 * Threads are no processes: they run several operations at once.  Without an attribute such as `client.id`,
   each operation has a process of its own.
 
@@ -14,11 +15,15 @@ for the function, the name of the span is it.  Conventions:
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Mapping
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck.checker.account import Omission
 from dscheck.checker.amounts import plural
+from dscheck.histories.accounting import omitted, with_account
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNSAID
 from dscheck.histories.formats.columns.mapping import assign, parse
@@ -37,7 +42,11 @@ _Number = tuple[Any, Any]
 """That of a trace, and that of a span in it."""
 _SPEAKING: Final = {"key", "argument", "result", "value", "micro", "transaction"}
 """Roles that only an operation has."""
-_LINKS: Final = ("trace", "span", "parent")
+_LINKS: Final = ("trace", "span", "parent", "sampled")
+_THRESHOLD: Final = re.compile(r"\b(th:0{0,13}[1-9a-f]|p:[1-9])")
+"""In a trace state: a rejection threshold, or the older exponent of a probability, that is not zero."""
+_SAMPLE_RATES: Final = ("SampleRate", "sampleRate", "sampler.param", "sampling.probability", "_sample_rate")
+_ALL: Final = ("1", "1.0", "True", "true")
 _OF_SPANS: Final = ("name", "start_ns", "end_ns", "status", *_LINKS)
 _PRINTED: Final = {"context", "start_time", "attributes"}
 """Fields of spans that an exporter prints one by one, for people."""
@@ -63,10 +72,11 @@ def recognises(head: bytes, path: Path) -> int:
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
     """The history in a file of spans.  `columns`: role=attribute, by commas.  Raises HistoryError."""
-    wanted = parse(columns)
+    wanted = named = parse(columns)
     batches = objects(path).found
     try:  # exporters repeat what may not have arrived
-        spans = {(span["trace"], span["span"]): span for batch in batches for span in _spans(batch)}
+        exported = [span for batch in batches for span in _spans(batch)]
+        spans = {(span["trace"], span["span"]): span for span in exported}
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         what = f"these are no spans of OpenTelemetry: {type(error).__name__} {error}"
         raise HistoryError(what, file=path, fix="export them as OTLP in JSON") from None
@@ -76,40 +86,60 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     known = {number: span for number, span in spans.items() if speaking & span.keys()}
     if not known:
         raise HistoryError(f"none of {plural(len(spans), 'span')} is an operation", file=path, fix=_FIX)
-    outer = {number: span for number, span in known.items() if not _is_within(number, known, spans)}
+    outer = {at: span for at, span in known.items() if known.keys().isdisjoint(_ancestors(at, spans))}
     lines = [line for line, number in enumerate(spans, 1) if number in outer]
     headers = [name for name in names if any(name in span for span in outer.values())]
-    wanted = {"invoked": "start_ns", "returned": "end_ns", "outcome": "status", **wanted}
+    wanted = {"invoked": "start_ns", "returned": "end_ns", "outcome": "status"}
+    wanted = {**named, **wanted, **{role: name for role, name in named.items() if name}}
     if "function" not in assign(headers, wanted).columns:
         wanted = {**wanted, "function": "name"}
     headers = [name for name in headers if name not in _HIDDEN or name in wanted.values()]
     cells = [[span.get(name, UNSAID) for span in outer.values()] for name in headers]
-    history = history_of(Table.of(path, NAME, headers, cells, lines, wanted))
-    doubts = _doubts(len(spans) - len(known), len(known) - len(outer), outer.values())
-    history.hints["warnings"] = [*history.hints.get("warnings", ()), *doubts]
-    return history
-
-
-def _doubts(silent: int, inner: int, operations: Iterable[Object]) -> Iterator[str]:
-    """What was left out, and what was believed."""
-    if silent:
-        yield f"{plural(silent, 'span')} with neither a key nor a value left out"
-    if inner:
-        yield f"{plural(inner, 'span')} within others left out, as parts of the same operations"
-    hosts = {next((span[name] for name in _HOSTS if name in span), None) for span in operations}
+    table = replace(Table.of(path, NAME, headers, cells, lines, wanted), named=named)
+    history = history_of(table)
+    missing = list(_missing(spans, outer, table))
+    if any(one.count for one in missing):
+        history.hints["partial"] = True
+    hosts = {next((span[name] for name in _HOSTS if name in span), None) for span in outer.values()}
     if len(hosts) > 1:
-        yield f"times of {len(hosts)} hosts are compared as if they had one clock"
+        clocks = f"times of {len(hosts)} hosts are compared as if they had one clock"
+        history.hints["warnings"] = [*history.hints.get("warnings", ()), clocks]
+    left_out = [
+        omitted(len(exported) - len(spans), "span", "exported twice"),
+        omitted(len(spans) - len(known), "span", "neither a key nor a value"),
+        omitted(len(known) - len(outer), "span", "within another operation"),
+    ]
+    return with_account(history, left_out=[*left_out, *missing])
 
 
-def _is_within(number: _Number, operations: Container[_Number], spans: Mapping[_Number, Object]) -> bool:
-    """Whether a span is a part of an operation."""
+def _missing(
+    spans: Mapping[_Number, Object], operations: Mapping[_Number, Object], table: Table
+) -> Iterator[Omission]:
+    """Yield the signs that the spans which were read are not all operations."""
+    sampled = sum(bool(span["sampled"]) for span in operations.values())
+    if sampled:
+        reason = f"sampling was on for {plural(sampled, 'span')}"
+        yield Omission("spans that were not exported", 1, reason, "export all spans: sampler always_on", True)
+    function, key = table.roles.header("function"), table.headers("key").get("key", "")
+    functions = {str(span.get(function)) for span in operations.values()}
+    around = {outer for number in operations for outer in _ancestors(number, spans)}
+    similar = 0
+    for number, span in spans.items():
+        if number not in operations and number not in around and str(span.get(function)) in functions:
+            outer = next((operations[one] for one in _ancestors(number, spans) if one in operations), None)
+            similar += outer is None or span.get(key, outer.get(key)) != outer.get(key)
+    remedy = "give each operation a span of its own, with a key and a value"
+    reason = "among those spans, named like an operation and no part of one"
+    yield omitted(similar, "call", reason, remedy=remedy, may_hide=True)
+
+
+def _ancestors(number: _Number, spans: Mapping[_Number, Object]) -> Iterator[_Number]:
+    """Yield the spans around a span, innermost first."""
     seen = set()
     while number in spans and number not in seen:
         seen.add(number)
         number = number[0], spans[number]["parent"]
-        if number in operations:
-            return True
-    return False
+        yield number
 
 
 def _spans(told: Object) -> Iterator[Object]:
@@ -118,7 +148,9 @@ def _spans(told: Object) -> Iterator[Object]:
         where, code = told["context"], (told.get("status") or {}).get("status_code")
         known = told["name"], told["start_time"], told.get("end_time"), code
         attributes = {**(told.get("resource") or {}).get("attributes", {}), **told["attributes"]}
-        yield _row(attributes, *known, where["trace_id"], where["span_id"], told.get("parent_id"))
+        attributes |= _message(told, "description")
+        links = where["trace_id"], where["span_id"], told.get("parent_id")
+        yield _row(attributes, *known, *links, _is_sampled(where.get("trace_state"), attributes))
         return
     for of in told.get("resourceSpans") or told["resource_spans"]:
         host = _attributes(of.get("resource") or {})
@@ -127,7 +159,20 @@ def _spans(told: Object) -> Iterator[Object]:
             ended, code = span.get("endTimeUnixNano"), (span.get("status") or {}).get("code")
             known = span.get("name"), span["startTimeUnixNano"], None if str(ended) == "0" else ended, code
             links = span.get("traceId"), span["spanId"], span.get("parentSpanId")
-            yield _row({**host, **_attributes(span)}, *known, *links)
+            attributes = {**host, **_attributes(span), **_message(span, "message")}
+            yield _row(attributes, *known, *links, _is_sampled(span.get("traceState"), attributes))
+
+
+def _message(span: Object, field: str) -> Object:
+    """Return the text of a span's status as an attribute: it may say that nothing was found."""
+    text = (span.get("status") or {}).get(field)
+    return {"status.message": text} if text else {}
+
+
+def _is_sampled(trace_state: Any, attributes: Object) -> bool:
+    """Whether a span stands for others that a sampler dropped."""
+    rates = (attributes[name] for name in _SAMPLE_RATES if name in attributes)
+    return bool(_THRESHOLD.search(str(trace_state))) or any(str(rate) not in _ALL for rate in rates)
 
 
 def _row(attributes: Object, name: Any, began: Any, ended: Any, code: Any, *links: Any) -> Object:
@@ -146,10 +191,10 @@ def _value(told: Object) -> Any:
     match told:
         case {"intValue": digits}:
             return int(digits)
-        case {"arrayValue": {"values": [*items]}}:
-            return tuple(map(_value, items))
-        case {"kvlistValue": {"values": [*pairs]}}:
-            return {pair["key"]: _value(pair.get("value") or {}) for pair in pairs}
+        case {"arrayValue": array}:  # protobuf's JSON omits empty lists
+            return tuple(map(_value, array.get("values") or ()))
+        case {"kvlistValue": pairs}:
+            return {pair["key"]: _value(pair.get("value") or {}) for pair in pairs.get("values") or ()}
     return next(iter(told.values()), None)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from functools import cached_property, partial
 from itertools import compress
@@ -18,12 +18,14 @@ import numpy.typing as npt
 from dscheck.checker.amounts import plural
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import (
+    NOT_AVAILABLE,
     OTHER_NOTHINGS,
     UNITS,
     UNSAID,
     decimals,
     is_error,
     is_fraction,
+    is_rounded,
     moment,
     name_of,
     outcome,
@@ -42,12 +44,13 @@ ASKED: Final = ("process", "function", "key", "argument", "result", "value")
 """The roles that say what was asked by whom, and what was told."""
 FINDING: Final = {
     *("read", "get", "load", "dequeue", "pop", "peek", "poll", "pop_front", "pop_back", "receive", "consume"),
+    *("members", "elements", "shift", "peek_front", "peek_back"),
     *("try_lock", "trylock", "try_acquire", "tryacquire"),
 }
 """Functions that say nothing without a result."""
 READING: Final = FINDING | {"acquire", "lock"}
 """Functions whose value is their result, where a table has one column for both."""
-_GIVING: Final = {
+GIVING: Final = {
     *("write", "put", "set", "store", "cas", "append", "enqueue", "offer", "push", "push_front", "push_back"),
     *("send", "publish", "produce"),
 }
@@ -89,6 +92,8 @@ class Table:
     columns: Sequence[Sequence[Any]]
     lines: Sequence[int]
     roles: Roles
+    named: Mapping[str, str] = field(default_factory=dict)
+    """The columns that the user named, by role; empty for a role that no column plays."""
 
     @classmethod
     def of(
@@ -108,7 +113,7 @@ class Table:
             raise HistoryError("there is no row in it", fix="a table has a header and at least one row")
         whole = list(opened(headers, columns, wanted.values()))
         roles = assign([header for header, _ in whole], wanted)
-        table = cls(path.name, format, [column for _, column in whole], lines, roles)
+        table = cls(path.name, format, [column for _, column in whole], lines, roles, wanted)
         for role in ("process", "transaction", "call", "key", *TOLD):
             table._check_kinds(role)
         return table
@@ -118,15 +123,26 @@ class Table:
         at = self.roles.columns.get(role)
         return None if at is None else self.columns[at]
 
+    def operation_rows(self) -> list[bool]:
+        """Whether each row has a field that only operations have."""
+        about = [self.columns[at] for role, at in self.roles.columns.items() if role not in _ABOUT_ANYTHING]
+        return [any(cell is not UNSAID for cell in row) for row in zip(*about, strict=True)]
+
     def of_operations(self) -> tuple[Table, int]:
         """The table without rows that say nothing of operations, as logs have them; how many there were."""
-        about = [self.columns[at] for role, at in self.roles.columns.items() if role not in _ABOUT_ANYTHING]
-        spoken = [any(cell is not UNSAID for cell in row) for row in zip(*about, strict=True)]
+        spoken = self.operation_rows()
         count = len(self.lines) - sum(spoken)
         if not count or count == len(self.lines):
             return self, 0
         columns = [list(compress(column, spoken)) for column in self.columns]
         return replace(self, columns=columns, lines=list(compress(self.lines, spoken))), count
+
+    @property
+    def is_ours(self) -> bool:
+        """Whether it has the columns with which dscheck writes CSV, where each cell means what it says."""
+        headers = tuple(self.roles.headers)
+        is_exact = "outcome" in headers and "value" not in headers
+        return self.format == "csv" and headers[:2] == ("process", "function") and is_exact
 
     def has(self, *roles: str) -> bool:
         """Whether each of the roles has a column."""
@@ -175,7 +191,7 @@ class Table:
         """Raises HistoryError for a write that does not say what was written: nothing is a value, too."""
         cells = self.cells("argument") or self.cells("value")
         for row in rows:
-            if self.functions[row] in _GIVING and (cells is None or cells[row] is UNSAID):
+            if self.functions[row] in GIVING and (cells is None or cells[row] is UNSAID):
                 what = f"{self.functions[row]} does not say what it gave"
                 fix = "where that was nothing, write null; if a column says it: {columns=argument=...}"
                 raise HistoryError(what, line=self.lines[row], fix=fix)
@@ -188,7 +204,7 @@ class Table:
         return np.array([NEVER if exact is None else round(exact) for exact in self._moments(role)], np.int64)
 
     def outcomes(self) -> list[int | None]:
-        """What became of each row, None where it does not say.  An error may have come after it was done."""
+        """The outcome of each row by its cells alone, None if they give none; `endings` refines it."""
         told: list[int | None] = self.each("outcome", outcome) or [None] * len(self.lines)
         alone = [at for role, at in self.roles.columns.items() if role == "error"]
         for at in self.roles.rivals.get("error", alone):
@@ -243,6 +259,10 @@ class Table:
             return
         known: dict[int, Decimal] = {}
         for role in _TIMES:
+            if any(rounded := list(map(is_rounded, self.cells(role) or ()))):
+                what = f"{self.roles.header(role)} has lost its precision: a spreadsheet has rounded it"
+                fix = "use the original file, or format the column as a number before saving"
+                raise HistoryError(what, line=self.lines[rounded.index(True)], fix=fix)
             for at, found in enumerate(self._moments(role)):
                 if found is None:
                     continue
@@ -272,21 +292,44 @@ class Table:
             words = truths(filter(None, map(self.cells, TOLD)))
         except ValueError as error:
             raise HistoryError(str(error), fix="or put texts into quotes of JSON") from None
-        if role == "argument" or not (nothings := self._nothings):
+        same: dict[Any, Any] = {**self.whole_floats}
+        same |= dict.fromkeys(() if role == "argument" else self._nothings)
+        if not same:
             return partial(value, words=words)
-        return lambda cell: None if isinstance(cell, str) and cell in nothings else value(cell, words)
+        return lambda cell: same[text] if (text := _spelling(cell)) in same else value(cell, words)
+
+    @cached_property
+    def whole_floats(self) -> dict[str, int]:
+        """The values such as 1.0 that stand for an integer: the table has both, and at most one is written.
+
+        pandas writes a column of integers so if it has an empty cell.
+        """
+        texts = {_spelling(cell) for role in TOLD for cell in self.cells(role) or ()}
+        floats = [text for text in texts if text.endswith(".0") and isinstance(value(text), float)]
+        if not floats or self.is_ours:
+            return {}
+        texts |= {str(cell) for role in TOLD for cell in self.cells(role) or () if type(cell) is int}
+        written = set(map(str, self._written()))
+        pairs = [{text, text[:-2]} for text in floats]
+        if any(pair <= written for pair in pairs) or not any(pair <= texts for pair in pairs):
+            return {}
+        return {text: int(text[:-2]) for text in floats}
+
+    def _written(self) -> Sequence[Any]:
+        """The cells that are arguments."""
+        given = self.cells("argument")
+        if given is None and self.has("function", "value"):
+            rows = zip(self.functions, self.cells("value") or (), strict=True)
+            given = [cell for name, cell in rows if name and name not in READING]
+        return given or ()
 
     @cached_property
     def _nothings(self) -> set[str]:
         """Other words for nothing among its values: those that nobody wrote."""
         told = {cell for role in TOLD for cell in self.cells(role) or () if isinstance(cell, str)}
-        if not (found := told & OTHER_NOTHINGS):
+        if not (found := told & (OTHER_NOTHINGS | NOT_AVAILABLE)):
             return found
-        given = self.cells("argument")
-        if given is None and self.has("function", "value"):
-            rows = zip(self.functions, self.cells("value") or (), strict=True)
-            given = [cell for name, cell in rows if name and name not in READING]
-        return found - {cell for cell in given or () if isinstance(cell, str)}
+        return found - {cell for cell in self._written() if isinstance(cell, str)}
 
     def _moments(self, role: str) -> list[int | Decimal | None]:
         unit = self.units.of(role) or ("s" if self._has_fractions else "ns")
@@ -328,6 +371,11 @@ def silent(functions: Iterable[str]) -> list[str]:
     ]
 
 
+def _spelling(cell: Any) -> str:
+    """The text of a cell that is a text or a float; otherwise empty."""
+    return str(cell) if isinstance(cell, str | float) else ""
+
+
 def _owner(role: str, cell: Any) -> Any:
     """The process, the transaction or the call that a row is of."""
     found = name_of(cell)
@@ -349,4 +397,4 @@ def kind(cell: Any) -> int:
     return MICRO_KINDS.index(_KINDS[word])
 
 
-__all__ = ["ASKED", "FINDING", "FIX", "READING", "TOLD", "Table", "kind", "silent"]
+__all__ = ["ASKED", "FINDING", "FIX", "GIVING", "READING", "TOLD", "Table", "kind", "silent"]

@@ -2,40 +2,70 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Final
+
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.table import Table, kind, silent
-from dscheck.histories.history import MICRO_KINDS, OK, READ, SCAN, History
+from dscheck.histories.formats.columns.endings import Endings
+from dscheck.histories.formats.columns.operations import intervals
+from dscheck.histories.formats.columns.statuses import Status
+from dscheck.histories.formats.columns.table import Table, kind
+from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, SCAN, History
+
+_DEFINITE: Final = {None, Status.OK, Status.FAILED, Status.UNKNOWN}
 
 
-def transactions(table: Table) -> History:
-    """The history in a table with a micro-operation a row."""
-    into = Builder(table.name, table.format, ordered_in_time=False)
+def has_times(table: Table) -> bool:
+    """Whether the rows say when they began and ended, if only by means of a duration."""
+    return sum(map(table.has, ("invoked", "returned", "duration"))) > 1
+
+
+def transactions(table: Table, endings: Endings) -> History:
+    """The history in a table with a micro-operation a row.
+
+    A transaction lasts from the earliest invocation among its rows to the latest return.
+    """
     if not table.has("function", "key"):
         what = "rows of micro-operations need a function (r, w, append) and a key"
         fix = f"the columns are {table.roles.listed()}: {{columns=function=...,key=...}}"
         raise HistoryError(what, fix=fix)
+    began, ended = intervals(table) if has_times(table) else (None, None)
+    into = Builder(table.name, table.format, ordered_in_time=began is not None)
     kinds = table.each("function", kind)
-    ended = table.outcomes()
     keys, owners, tells = table.values("key"), table.values("transaction"), table.tells()
     asked, told = (table.values(of if table.has(of) else "value") for of in ("argument", "result"))
-    untold = [at for at, of in enumerate(kinds) if of == READ and not tells[at]]
     processes = table.values("process") if table.has("process") else owners
     code = into.values.code
     found: dict[tuple[int, int], list[int]] = {}
     for at, owner in enumerate(owners):
-        rows = found.setdefault((code(processes[at]), code(owner)), [])
-        if rows and ended[at] != ended[rows[0]]:
-            raise HistoryError(f"transaction {owner} has two outcomes", line=table.lines[at])
-        rows.append(at)
+        found.setdefault((code(processes[at]), code(owner)), []).append(at)
     for rows in found.values():
-        micro = [
-            (MICRO_KINDS[kinds[at]], keys[at], (told if kinds[at] in (READ, SCAN) else asked)[at])
-            for at in rows
-            if kinds[at] != READ or tells[at]
-        ]
-        number = into.invoke(processes[rows[0]], "txn", line=table.lines[rows[0]], micro=micro)
-        known = ended[rows[0]]
-        into.respond(number, outcome=OK if known is None else known)
-    into.hints["warnings"] = silent("read" for _ in untold)
+        _check_statuses(table, endings, rows, owners[rows[0]])
+        micro, outcomes = [], set()
+        for at in rows:
+            outcome, implied = endings.of(at, "read" if kinds[at] == READ else MICRO_KINDS[kinds[at]])
+            outcomes.add(outcome)
+            if kinds[at] == READ and implied is not None:
+                micro.append(("r", keys[at], None))
+            elif kinds[at] != READ or tells[at] or not endings.lacks_result("read"):
+                value = (told if kinds[at] in (READ, SCAN) else asked)[at]
+                micro.append((MICRO_KINDS[kinds[at]], keys[at], value))
+        first = None if began is None else int(began[rows].min())
+        last = None if ended is None else int(ended[rows].max())
+        outcome = FAIL if FAIL in outcomes else INFO if INFO in outcomes or last == NEVER else OK
+        number = into.invoke(processes[rows[0]], "txn", at=first, line=table.lines[rows[0]], micro=micro)
+        into.respond(number, outcome=outcome, at=first if last == NEVER else last)
     return into.build()
+
+
+def _check_statuses(table: Table, endings: Endings, rows: Sequence[int], name: object) -> None:
+    """Raise HistoryError if the rows of a transaction disagree on its outcome."""
+    stated = [
+        (row, status if status in _DEFINITE else Status.UNKNOWN)
+        for row in rows
+        if (status := endings.statuses[row]) is not Status.NOT_FOUND
+    ]
+    for row, status in stated:
+        if status is not stated[0][1]:
+            raise HistoryError(f"transaction {name} has two outcomes", line=table.lines[row])

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from dscheck.checker.account import Guess
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_fraction, whole_digits
 
@@ -26,8 +27,6 @@ class Units:
     """Nanoseconds, or seconds where some time has a fraction, where neither says anything."""
     dates: Collection[str]
     """Roles whose times are dates, which need none."""
-    fractions: Collection[str]
-    """Roles whose times have fractions, and are seconds unless something else is said."""
 
     def of(self, role: str) -> str | None:
         """The unit of the numbers in a column."""
@@ -44,11 +43,12 @@ class Units:
                 what = f"{first} has no unit, and {second} has {UNIT_NAMES.get(its, 'dates')}"
                 raise HistoryError(what, fix=f"rename it, to {first}_{its or 's'} for example")
 
-    def taken(self, headers: Mapping[str, str]) -> Iterator[str]:
-        """What was taken for what among these columns, as nobody said so."""
-        for role, unit in self.by_size.items():
-            if role in headers and unit != "ns" and (unit != "s" or role not in self.fractions):
-                yield f"{headers[role]} is taken for {UNIT_NAMES[unit]} since 1970"
+    def guesses(self, headers: Mapping[str, str]) -> Iterator[Guess]:
+        """Yield the units that were inferred for these columns, by role."""
+        found = {role: f"{unit} since 1970" for role, unit in self.by_size.items()} | dict(self.unsure)
+        for unit in dict.fromkeys(found.values()):
+            if names := [headers[role] for role in found if role in headers and found[role] == unit]:
+                yield Guess(f"unit of {' and '.join(names)}", unit)
 
 
 def units_of(columns: Mapping[str, Sequence[Any]], named: Mapping[str, str]) -> Units:
@@ -77,5 +77,4 @@ def units_of(columns: Mapping[str, Sequence[Any]], named: Mapping[str, str]) -> 
             unsure.append(role)
     default = "s" if any(is_fraction(cell) for role in unsure for cell in columns[role]) else "ns"
     dates = {role for role, found in sizes.items() if found == {0}}
-    fractions = {role for role in by_size if any(map(is_fraction, columns[role]))}
-    return Units(named, by_size, dict.fromkeys(unsure, default), dates, fractions)
+    return Units(named, by_size, dict.fromkeys(unsure, default), dates)
