@@ -1,0 +1,257 @@
+"""Write small histories with known verdicts as other people's tools would log them."""
+
+import csv
+import json
+import sqlite3
+from contextlib import closing
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Call:
+    function: str
+    key: object = None
+    argument: object = None
+    result: object = None
+    ending: str = "ok"  # ok, missing (found nothing), timeout, rejected (did not happen)
+    transaction: object = None
+
+
+def store(write, read, x, y):
+    """Return good and violated histories of registers; the last call decides."""
+    start = [Call(write, x, 11), Call(write, y, 21), Call(read, x, None, 11), Call(write, x, 12)]
+    start += [Call(read, y, None, 21)]
+    good = [
+        [Call(read, x, None, 12)],
+        [Call(write, x, 13, ending="timeout"), Call(read, x, None, 13)],
+        [Call(write, x, 13, ending="timeout"), Call(read, x, None, 12)],
+        [Call(write, x, 13, ending="rejected"), Call(read, x, None, 12)],
+        [Call(read, x, ending="timeout"), Call(read, x, None, 12)],
+        [Call(read, "z", ending="missing"), Call(read, x, None, 12)],
+    ]
+    bad = [
+        [Call(read, x, None, 11)],
+        [Call(read, x, None, 21)],
+        [Call(read, x, ending="missing")],
+        [Call(write, x, 13, ending="rejected"), Call(read, x, None, 13)],
+        [Call(write, y, 22, ending="timeout"), Call(read, x, None, 11)],
+    ]
+    return [start + end for end in good], [start + end for end in bad]
+
+
+def queue(put, take):
+    start = [Call(put, None, 11), Call(put, None, 12), Call(take, None, None, 11)]
+    good = [
+        [Call(take, None, None, 12), Call(take, ending="missing")],
+        [Call(put, None, 13, ending="timeout"), Call(take, None, None, 12), Call(take, ending="missing")],
+    ]
+    bad = [
+        [Call(take, None, None, 11)],
+        [Call(take, ending="missing")],
+        [Call(put, None, 13, ending="rejected"), Call(take, None, None, 12), Call(take, None, None, 13)],
+    ]
+    return [start + end for end in good], [start + end for end in bad]
+
+
+def growing_set(add, read):
+    start = [Call(add, None, 11), Call(add, None, 12)]
+    good = [
+        [Call(read, None, None, [11, 12])],
+        [Call(add, None, 13, ending="timeout"), Call(read, None, None, [11, 12])],
+    ]
+    bad = [
+        [Call(read, None, None, [11])],
+        [Call(read, None, None, [])],
+        [Call(add, None, 13, ending="rejected"), Call(read, None, None, [11, 12, 13])],
+    ]
+    return [start + end for end in good], [start + end for end in bad]
+
+
+def transactions(write, read):
+    def reads(x, y):
+        return [Call(read, "x", None, x, transaction=903), Call(read, "y", None, y, transaction=903)]
+
+    def writes(number, value, ending="ok"):
+        return [Call(write, key, value, None, ending, number) for key in "xy"]
+
+    start = writes(901, 11)
+    good = [writes(902, 12) + reads(12, 12), writes(902, 12, "rejected") + reads(11, 11)]
+    bad = [writes(902, 12) + reads(11, 12), writes(902, 12) + reads(11, 11)]
+    bad += [writes(902, 12, "rejected") + reads(12, 12)]
+    return [start + end for end in good], [start + end for end in bad]
+
+
+WORKLOADS = [
+    ("register", store("write", "read", "x", "y")),
+    ("kv", store("PUT", "GET", "user:1", "user:2")),
+    ("kv", store("SET", "GET", "a", "b")),
+    ("register", store("store", "load", 1, 2)),
+    ("kv", store("upsert", "fetch", "x", "y")),
+    ("queue", queue("enqueue", "dequeue")),
+    ("queue", queue("publish", "consume")),
+    ("queue", queue("offer", "poll")),
+    ("set", growing_set("add", "read")),
+    ("set", growing_set("insert", "members")),
+    ("rw-register", transactions("write", "read")),
+    ("rw-register", transactions("w", "r")),
+]
+HEADERS = {
+    "process": ["client", "thread", "worker", "session_id", "clientId", "conn"],
+    "function": ["op", "method", "command", "Operation"],
+    "key": ["key", "key", "Key", "k", "object", "path", "item_id", "account"],
+    "transaction": ["txn", "txn_id", "transaction_id", "tid", "xid", "tx"],
+    "values": [("value",) * 2] * 3 + [("input", "output"), ("arg", "result"), ("value", "response_body")],
+    "times": [("start", "end"), ("start_ms", "end_ms"), ("startTime", "endTime")] * 2
+    + [("t0", "t1"), ("sent_at", "received_at")],
+}
+STATUSES = [  # headers; the words for ok, missing, timeout, rejected
+    (["status", "status_code", "http_code", "sc-status"], [200, 404, 504, 409]),
+    (["status", "httpStatus"], [200, 404, 503, 412]),
+    (["status", "grpc_code", "code"], ["OK", "NOT_FOUND", "DEADLINE_EXCEEDED", "FAILED_PRECONDITION"]),
+    (["status", "grpc_status", "code"], [0, 5, 4, 9]),
+    (["sqlstate", "state"], ["00000", "02000", "08006", "40001"]),
+    (["outcome", "state", "how"], ["success", "success", "timeout", "aborted"]),
+    (["ok", "success", "acked"], [True, True, False, False]),
+    (["ok", "succeeded", "status"], [1, 1, 0, 0]),
+    (["status", "rc", "exit_code", "failed"], [0, 0, 1, 1]),
+    (["error", "err", "exception", "last_error"], [None, "key not found", "i/o timeout", "write conflict"]),
+    (["error", "msg"], [None, None, "context deadline exceeded", "transaction aborted"]),
+]
+IRRELEVANT = {
+    "node": [0, 1],
+    "cached": [True, False],
+    "region": ["eu", "us", "ap"],
+    "bytes": [200, 204, 404, 512, 1024],
+    "cpu": [0.25, 0.5, 1.0],
+    "level": ["INFO", "DEBUG"],
+    "attempt": [1, 2],
+    "health": ["ok", "error"],
+    "zip_code": [10115, 94103],
+    "request_id": None,
+    "Unnamed: 0": None,
+    "note": [None, "warm-up"],
+}
+
+
+def rows_of(calls, random):
+    """Return the calls as rows of a table, one after the other in time."""
+    names = {role: random.choice(options) for role, options in HEADERS.items()}
+    headers, words = random.choice(STATUSES)
+    status, words = (
+        random.choice(headers),
+        dict(zip(("ok", "missing", "timeout", "rejected"), words, strict=True)),
+    )
+    extra = random.sample(sorted(IRRELEVANT), random.randrange(3))
+    as_float, since = random.random() < 0.1, random.choice([100, 1_700_000_000_000])
+    rows = []
+    for at, call in enumerate(calls):
+        row = {names["process"]: f"c{call.transaction or at}", names["function"]: call.function}
+        row |= {names["key"]: call.key} if call.key is not None else {}
+        row |= {names["transaction"]: call.transaction} if call.transaction else {}
+        result = float(call.result) if as_float and isinstance(call.result, int) else call.result
+        argument_name, result_name = names["values"]
+        row |= {argument_name: call.argument, result_name: result}
+        row |= {argument_name: call.argument} if call.argument is not None else {}
+        row |= dict(zip(names["times"], (since + 10 * at, since + 10 * at + 5), strict=True))
+        row[status] = words[call.ending]
+        rows.append(row | {name: random.choice(IRRELEVANT[name] or [at]) for name in extra})
+    order = random.sample(list(rows[0]), len(rows[0]))
+    return [{name: row[name] for name in order} for row in rows]
+
+
+def flat(cell):
+    return json.dumps(cell) if isinstance(cell, list) else cell
+
+
+def as_csv(path, calls, random):
+    rows = rows_of(calls, random)
+    with path.open("w", newline="") as file:
+        writer = csv.writer(file, delimiter=random.choice(",;\t"))
+        writer.writerows([list(rows[0]), *(map(flat, row.values()) for row in rows)])
+
+
+def as_json(path, calls, random):
+    """As Go's `omitempty` does, some loggers leave out what is null."""
+    rows = rows_of(calls, random)
+    if random.random() < 0.5:
+        rows = [{name: cell for name, cell in row.items() if cell is not None} for row in rows]
+    path.write_text("".join(json.dumps(row) + "\n" for row in rows))
+
+
+def as_sqlite(path, calls, random):
+    rows = rows_of(calls, random)
+    with closing(sqlite3.connect(path)) as database:
+        database.execute("PRAGMA synchronous = OFF")
+        database.execute(f"CREATE TABLE log ({', '.join(map(json.dumps, rows[0]))})")
+        marks = ", ".join("?" * len(rows[0]))
+        database.executemany(f"INSERT INTO log VALUES ({marks})", [list(map(flat, r.values())) for r in rows])
+        database.commit()
+
+
+def any_value(cell):
+    if isinstance(cell, list):
+        return {"arrayValue": {"values": list(map(any_value, cell))} if cell else {}}
+    return {"intValue": str(cell)} if isinstance(cell, int) else {"stringValue": cell}
+
+
+def as_spans(path, calls, random):
+    """A client span with an HTTP status other than 2xx is an error."""
+    codes, spans = {"ok": 200, "missing": 404, "timeout": 504, "rejected": 409}, []
+    for at, call in enumerate(calls):
+        value = call.result if call.argument is None else call.argument
+        fields = {"app.key": call.key, "app.value": value, "app.txn_id": call.transaction}
+        fields |= {"client.id": call.transaction or at, "http.response.status_code": codes[call.ending]}
+        fields |= {"server.port": random.choice([8080, 8081])}
+        span = {"traceId": f"{at}", "spanId": "1", "name": call.function}
+        span["status"] = {"code": 0 if call.ending == "ok" else 2}
+        span["startTimeUnixNano"], span["endTimeUnixNano"] = (str(17 * 10**17 + 10 * at + n) for n in (0, 5))
+        span["attributes"] = [{"key": k, "value": any_value(v)} for k, v in fields.items() if v is not None]
+        spans.append(span)
+    path.write_text(json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]}))
+
+
+def as_jepsen(path, calls, random):
+    """With `[key value]` pairs, in EDN, JSON or a log."""
+    types, events = {"ok": "ok", "missing": "ok", "timeout": "info", "rejected": "fail"}, []
+    by_process = {}
+    for at, call in enumerate(calls):
+        by_process.setdefault(call.transaction or at, []).append(call)
+    for process, (call, *others) in by_process.items():
+        function, values = call.function.lower(), [call.argument, call.argument or call.result]
+        if call.transaction:
+            steps = [call, *others]
+            function = "txn"
+            values = [
+                [[c.function[0], c.key, c.argument or (done and c.result)] for c in steps]
+                for done in (None, 1)
+            ]
+        elif call.key is not None:
+            values = [[call.key, value] for value in values]
+        events += [
+            (process, kind, function, v)
+            for kind, v in zip(("invoke", types[call.ending]), values, strict=True)
+        ]
+
+    def edn(value):
+        return json.dumps(value).replace("null", "nil").replace('"r"', ":r").replace('"w"', ":w")
+
+    forms = [
+        lambda p, t, f, v: f'{{:process {p}, :type :{t}, :f :{f}, :value {edn(v)}, :node "n{p % 2}"}}',
+        lambda p, t, f, v: f"INFO [worker {p}] jepsen.util: {p}\t:{t}\t:{f}\t{edn(v)}",
+        lambda p, t, f, v: json.dumps({"type": t, "f": f, "value": v, "process": p, "op-index": 0}),
+    ]
+    form = random.choice(forms)
+    path.write_text("".join(form(*event) + "\n" for event in events))
+
+
+WRITERS = [as_csv, as_csv, as_csv, as_json, as_json, as_sqlite, as_spans, as_jepsen]
+
+
+def disguise(path, random, *, is_good):
+    """Write a random history in a random form, and return the model that its user might name."""
+    model, (good, bad) = random.choice(WORKLOADS)
+    calls = list(random.choice(good if is_good else bad))
+    if calls[0].transaction is None and random.random() < 0.1:
+        calls.insert(random.randrange(len(calls)), Call(random.choice(["ping", "ack"]), calls[0].key))
+    random.choice(WRITERS)(path, calls, random)
+    return model if random.random() < 0.7 else None
