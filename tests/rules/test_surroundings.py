@@ -251,3 +251,24 @@ def test_harmless_caches_generators_and_logs_are_allowed(check):
 
     assert check(model(make, step)).verdict == check(model()).verdict
     assert log
+
+
+def test_method_that_setup_and_a_helper_object_call_is_watched():
+    class Clock:
+        def read(self, m):
+            return m.started()
+
+    class Timed(type(model())):
+        def setup(self):
+            super().setup()
+            self.clock, self.start = Clock(), bool(self.started())
+
+        def started(self):
+            return time.monotonic()
+
+        @always
+        def in_time(self):
+            return self.clock.read(self) > 0
+
+    with pytest.raises(HiddenState, match="reads the clock"):
+        explore(Timed(), deadlock=False)

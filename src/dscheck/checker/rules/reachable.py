@@ -20,7 +20,7 @@ from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, Modul
 from typing import Any
 
 from dscheck.checker.notation.anatomy import anatomy
-from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import Variable, variables_of
@@ -33,6 +33,8 @@ _ATOMS = frozenset((type(None), bool, int, float, str, bytes, range))
 _INTERNAL = frozenset(
     ("layout", "params", "mutants", "pinned", "caught", "_behaviour", "_model", "_abc_impl")
 )
+_SETTINGS = ("network", "breaks", "_is_anonymous")
+_GENERATED = ("_abc_impl", "_fields", "_field_defaults", "_make", "_replace", "_asdict")
 _HOLDERS = ("collections", "queue")
 """The modules of the standard library whose objects are data, unlike loggers, files and threads."""
 _READERS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
@@ -96,16 +98,19 @@ class Reachable:
             todo += new
         return found
 
-    def _only_for_setup(self, cls: type[Model]) -> set[str]:
-        """The names of `setup` and of the methods that only it calls."""
-        methods = set()
+    def _only_for_setup(self, cls: type[Model]) -> dict[str, list[FunctionType]]:
+        """`setup` and the methods that it calls; they are walked only if another function names them."""
+        methods: dict[str, list[FunctionType]] = {}
         for base in cls.__mro__[: cls.__mro__.index(Model)]:
             for name, member in vars(base).items():
                 if isinstance(function := getattr(member, "__func__", member), FunctionType):
-                    self._mentions.setdefault(name, set()).update(_names(function.__code__))
-                    methods.add(name)
-        later = self._closure([declared.name for declared in declared_in(cls)])
-        return (self._closure(["setup"]) & methods) - later
+                    methods.setdefault(name, []).append(function)
+        found, todo = {}, ["setup"]
+        while todo:
+            if (name := todo.pop()) in methods:
+                found[name] = methods.pop(name)
+                todo += [used for function in found[name] for used in _names(function.__code__)]
+        return {name: functions for name, functions in found.items() if not any(map(mark_of, functions))}
 
     def _is_library(self, module: Any) -> bool:
         if module in self._modules or not isinstance(module, str):
@@ -157,6 +162,8 @@ class Reachable:
             yield from known.items()
             return
         names = _names(code)
+        for method in sorted(names & self._setup_only.keys()):  # not only for setup after all
+            yield from ((method, member) for member in self._setup_only[method])
         for alias in (function.__name__, name.rpartition(".")[2], _FREE + name):
             self._mentions.setdefault(alias, set()).update(names)
         for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
@@ -233,7 +240,7 @@ class Reachable:
         if self._is_library(cls.__module__):
             return
         is_model = issubclass(cls, Model)
-        skipped = _INTERNAL | self._setup_only if is_model else ("_abc_impl",)
+        skipped = {*_INTERNAL, *self._setup_only} if is_model else _GENERATED
         members = {
             name: member
             for name, member in vars(cls).items()
@@ -242,7 +249,8 @@ class Reachable:
         if issubclass(cls, Enum):
             members = {name: member for name, member in members.items() if not name.endswith("_")}
         else:
-            has_data = any(not hasattr(type(member), "__get__") for member in members.values())
+            plain = [name for name, member in members.items() if not hasattr(type(member), "__get__")]
+            has_data = any(name not in _SETTINGS for name in plain)
             self.mutables.append(snapshots.attributes(cls.__name__, cls, is_owned, only_grows=not has_data))
         yield from ((f"{cls.__name__}.{name}", member) for name, member in members.items())
         self._shared += [(base.__name__, base) for base in cls.__bases__]

@@ -80,10 +80,12 @@ def attributes(name: str, value: Any, is_owned: bool, only_grows: bool) -> Mutab
     base: Any = type if isinstance(value, type) else object
 
     def read() -> dict[str, Any]:
-        found = dict(getattr(value, "__dict__", ()))
+        found: dict[str, Any] = getattr(value, "__dict__", {}).copy()
         for lazy in ("__slotnames__", "__annotations__"):  # Python adds these to classes
             found.pop(lazy, None)
-        return found | {slot: getattr(value, slot) for slot in slots if hasattr(value, slot)}
+        if slots:
+            found |= {slot: getattr(value, slot) for slot in slots if hasattr(value, slot)}
+        return found
 
     def write(content: dict[str, Any]) -> None:
         now = read()

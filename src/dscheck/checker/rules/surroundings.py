@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.instances import Instance
 
-_FIRST_CREDIT, _CREDIT_PER_RUN, _COST_PER_OBJECT = 50_000, 40, 40
+_FIRST_CREDIT, _CREDIT_PER_RUN, _COST_PER_OBJECT = 20_000, 20, 40
 """The budget for comparisons, in elements: after every run at first, then about 1 % of the work."""
 _MOST_VERSIONS = 8
 _PAUSE = 0.001
