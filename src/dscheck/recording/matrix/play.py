@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing
 from secrets import token_hex
+from time import monotonic
 from typing import Final
 
 from dscheck.checker.errors import DscheckError
@@ -47,7 +48,11 @@ def play(schedule: Schedule, database: Database, elsewhere: Database) -> Played:
 
         def has_to_wait(steps: Sequence[Future[Rows]], seconds: float) -> bool:
             """Whether one of them is kept waiting: by somebody, as a bystander is not."""
-            left = wait(steps, seconds).not_done
+            end = monotonic() + seconds
+            while (left := wait(steps, _GLANCE).not_done) and monotonic() < end:
+                busy = sum(not player.is_idle for player in players.values())
+                if 0 < busy <= database.count_blocked(bystander):
+                    return not all(step.done() for step in steps)
             for _ in range(_ANSWERS):
                 if left:
                     bystander.run(f"UPDATE {other} SET value = value + 1")
@@ -106,6 +111,11 @@ class _Player:
     def last(self) -> Future[Rows]:
         """Its latest step."""
         return self._steps[-1]
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether all its steps so far have ended."""
+        return not self._steps or self.last.done()
 
     def does(self, statement: str) -> Future[Rows]:
         """Begin a step, once the ones before it are done."""

@@ -12,7 +12,7 @@ from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, free_port, give, prepare, program
 from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.search_path import pinned_cursor
-from dscheck.recording.systems.sql import CONNECTIONS, Database
+from dscheck.recording.systems.sql import CONNECTIONS, Database, SqlSession
 from dscheck.recording.systems.urls import invalid, split
 
 _PROGRAMS: Final = ("usr/lib/postgresql/*/bin", "usr/pgsql-*/bin")
@@ -24,6 +24,10 @@ _INVALID: Final = ("42", "3F", "0A")
 """The SQLSTATE classes of syntax errors and access rule violations, unknown schemas, unsupported features."""
 _DUPLICATES: Final = frozenset({"42P06", "42P07", "42701", "42710"})
 """Of class 42, those for an object that exists: another client may have been faster."""
+_BLOCKED: Final = (
+    "SELECT pid FROM pg_catalog.pg_stat_activity "
+    "WHERE application_name = ? AND wait_event_type = 'Lock' AND pg_catalog.pg_blocking_pids(pid) <> '{}'"
+)
 _CURRENT: Final = "SELECT pg_catalog.current_schema()"
 
 
@@ -146,6 +150,12 @@ class Postgres(Database):
 
     def is_conflict(self, error: BaseException) -> bool:
         return getattr(error, "sqlstate", None) in _CONFLICTS
+
+    def count_blocked(self, session: SqlSession) -> int:
+        if self.room:  # only then do our connections have a name
+            with suppress(self.module.Error):  # not every role may look
+                return len(session.run(_BLOCKED, self.room))
+        return 0
 
     def is_rolled_back(self, cursor: Any) -> bool:
         """COMMIT of a transaction that had failed is no error to PostgreSQL."""

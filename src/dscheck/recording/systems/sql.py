@@ -73,6 +73,10 @@ class Database(System):
         """Return whether an error is the database's refusal of a conflict between transactions."""
         return self.is_refused(error)
 
+    def count_blocked(self, session: SqlSession) -> int:
+        """Return how many clients of this run are certainly waiting for a lock; 0 if that is not known."""
+        return 0
+
     def is_rolled_back(self, cursor: Any) -> bool:
         """Whether COMMIT was answered as if it had worked, though nothing was committed."""
         return False
