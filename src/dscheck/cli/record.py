@@ -159,23 +159,18 @@ def record(
     show([Line("note", f"recorded: {history}")], err=True)
     fields = {"level": str, "account": dict, "last_error": str}
     about = RUN.read(history.with_name("run.json"), fields, "record again")
+    errors = [Line("note", f"last error: {about['last_error']}")] if about["last_error"] else []
     if not verify:  # otherwise the account is part of the result
-        show(Account.from_json(about["account"]).lines(), err=True)
-    if about["last_error"]:
-        show([Line("note", f"  last error: {about['last_error']}")], err=True)
-    if verify:
-        offered = system.known_as.get(about["level"], f"{system.name}:{about['level']}")
-        ctx.exit(_report(history, _judged(history.parent, run.workload.asks, offered)))
-
-
-def _report(history: Path, result: Verification) -> int:
-    """Print a result and write it beside the history; return its exit code."""
+        show([*Account.from_json(about["account"]).lines(), *errors], err=True)
+        return
+    offered = system.known_as.get(about["level"], f"{system.name}:{about['level']}")
+    result = _judged(history.parent, run.workload.asks, offered)
     write_text(history.with_name("verdict.json"), as_json(result))
     page = history.with_name("page.html")
     write_text(page, result.to_html())
     show(result.lines())
-    show([Line("note", f"drawn: {page}")], err=True)
-    return result.exit_code
+    show([*errors, Line("note", f"drawn: {page}")], err=True)
+    ctx.exit(result.exit_code)
 
 
 def _judged(folder: Path, asked: str, offered: str) -> Verification:
