@@ -6,6 +6,7 @@ import os
 import signal
 from contextlib import closing
 from pathlib import Path
+from threading import Event, Thread
 
 import pytest
 
@@ -268,3 +269,15 @@ def test_a_replica_is_behind_unless_it_is_waited_for(name: str) -> None:
             with session.reading():
                 assert session.read(0) == 0
             network.shape(cut=[(0, 1)])
+
+
+@pytest.mark.server
+@pytest.mark.usefixtures("has_disks")
+def test_a_disk_is_removed_while_a_thread_still_runs(tmp_path_factory: pytest.TempPathFactory) -> None:
+    before, is_over = os.readlink("/proc/thread-self/ns/mnt"), Event()
+    try:
+        with disk_in(tmp_path_factory.mktemp("disk")):
+            Thread(target=is_over.wait).start()
+    finally:
+        is_over.set()
+    assert os.readlink("/proc/thread-self/ns/mnt") == before

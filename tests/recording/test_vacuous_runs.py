@@ -201,7 +201,9 @@ def test_doubts_on_the_command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr("dscheck.recording.run._OVERTIME", 0)
     Path("mine.py").write_text(WORKLOAD)
     for status, *options in ((0,), (3, "--verify"), (0, "--verify", "--allow-vacuous")):
-        done = dscheck("record", "sqlite", "--workload", "mine.py", "--clients", 1, "--for", "0.001s", *options)
+        done = dscheck(
+            "record", "sqlite", "--workload", "mine.py", "--clients", 1, "--for", "0.001s", *options
+        )
         assert done.exit_code == status, done.output
         assert all(text in done.output for text in ("no cas succeeded", "0 ok", "last error: no route"))
         assert "zebra" not in done.output

@@ -20,6 +20,8 @@ from dscheck.recording.processes import Server, call_linux, prepare, program, wa
 
 _NEW_MOUNTS: Final = 0x00020000
 """CLONE_NEWNS of Linux."""
+_OWN_ROOT: Final = 0x00000200
+"""CLONE_FS: a thread cannot leave a mount namespace while it shares its root with threads that it started."""
 _SHUT_DOWN: Final = 0x8004587D
 _AT_ONCE: Final = 2
 """EXT4_IOC_SHUTDOWN, and EXT4_GOING_FLAGS_NOLOGFLUSH: nothing more is written, not even the journal."""
@@ -126,6 +128,7 @@ def disk_in(room: Path) -> Iterator[Disk]:
         finally:
             disk.close()
     finally:
+        call_linux("unshare", _OWN_ROOT)
         call_linux("setns", mounts, _NEW_MOUNTS)
         os.close(mounts)
         os.chdir(here)
