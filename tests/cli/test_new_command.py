@@ -17,7 +17,8 @@ def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> No
     made = dscheck("new", file, "--from", source)
     assert made.exit_code == 0, made.output
     assert made.output.startswith(f"{file}: MyProtocol, a copy of {source}")
-    assert dscheck("explore", file, "--depth", "3").output.startswith("MyProtocol holds up to depth 3")
+    verdicts = ("MyProtocol holds up to depth 3", "MyProtocol is undecided: no violation up to depth 3")
+    assert dscheck("explore", file, "--depth", "3").output.startswith(verdicts)  # a depth decides no liveness
 
 
 def test_the_command_that_it_shows_comes_to_an_end(tmp_path: Path) -> None:

@@ -6,8 +6,8 @@ on with the next.  When it dies, it may leave gaps.  Everybody executes the log 
 leader fills them with requests that do nothing.
 
 After Lamport, "Paxos Made Simple" (2001), section 3.  The network never forgets a message: it may be read
-late, twice or never.  `no_gap_stays` assumes that a message can still arrive at any time, as if its sender
-retransmitted it.  How followers hear of what was chosen is left out, and so are clients that ask again.
+late, twice or never.  `no_gap_stays` assumes that a message can still arrive at any time: none is lost
+forever.  How followers hear of what was chosen is left out, and so are clients that ask again.
 """
 
 from __future__ import annotations
