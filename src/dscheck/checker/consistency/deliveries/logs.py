@@ -168,8 +168,9 @@ class Logs:
             ):
                 if _what(one) not in polled:
                     told = (
-                        f"{self._found(proof)}, so the transaction of {self._who(one)} committed; but its "
-                        f"{self._text(one)} is nowhere before {_place(end)}, where it belongs"
+                        f"{self._found(proof)}, sent by the transaction of {self._who(one)}, whose "
+                        f"{self._text(one)} is nowhere before {_place(end)}, where it belongs: "
+                        "it committed in part, or was polled before it committed"
                     )
                     yield Fault("torn-write", told, (one, proof, end))
 
