@@ -10,6 +10,8 @@ from dscheck.checker import aliases
 from dscheck.checker.account import Account
 from dscheck.checker.verdict import Verdict
 
+_NO_ACCOUNT: Final = Account()
+
 
 @dataclass(frozen=True, slots=True)
 class Edge:
@@ -93,7 +95,7 @@ class Judgement:
     measures: Mapping[str, Any] = field(default_factory=dict)
     """Numbers that belong to it: staleness quantiles, versions, ..."""
     seconds: float = 0.0
-    account: Account = field(default_factory=Account)
+    account: Account = _NO_ACCOUNT
     """The guesses, omissions and doubts of this check; a `Verification` adds them to its own account."""
 
     def to_json(self) -> dict[str, Any]:
@@ -105,7 +107,7 @@ class Judgement:
 
 def with_accounts(account: Account, judgements: Iterable[Judgement]) -> Account:
     """Add the accounts of these judgements; several levels may report the same omission."""
-    for judged in judgements:
+    for judged in (one for one in judgements if one.account is not _NO_ACCOUNT):
         new = tuple(one for one in judged.account.left_out if one not in account.left_out)
         account += replace(judged.account, left_out=new, exercised=())
     return account
