@@ -5,7 +5,7 @@ the messages of a room, and a phone shows them by these numbers, without gaps: w
 Who does not see an own message in the room sends it again; it has an id, by which the server knows it.
 
 A message on its way may be late or repeated.  `complete` assumes that none is lost forever: phones and the
-server retransmit until a message is accepted, which the persistent network stands for.  Everybody writes
+server resend a message until it is accepted, which the persistent network stands for.  Everybody writes
 once, and the author stands for the message and its id.
 """
 
