@@ -157,3 +157,15 @@ def test_the_documentation_lists_every_format():
     page = (ROOT / "docs" / "reference" / "compatibility.md").read_text("utf-8")
     formats = [one for one in vars(stored_formats).values() if isinstance(one, stored_formats.Format)]
     assert {one.name for one in formats if f"`{one.schema}`" not in page} == {"history"}
+
+
+def test_a_newer_result_is_not_overwritten(tmp_path):
+    (file := tmp_path / "result.json").write_text('{"schema": "dscheck.result/3"}')
+    assert dscheck("explore", "peterson", "--json", file).exit_code == 2
+    assert file.read_text() == '{"schema": "dscheck.result/3"}'
+
+
+def test_a_search_that_could_not_be_resumed_is_not_begun(tmp_path):
+    (tmp_path / "command.json").write_text('{"name": "mine"}')
+    assert dscheck("explore", "peterson", "--checkpoint", tmp_path).exit_code == 4
+    assert [file.name for file in tmp_path.iterdir()] == ["command.json"]

@@ -36,6 +36,8 @@ def long_searches(function: Any) -> Any:
 def kept(folder: Path | None, arguments: Sequence[str]) -> Iterator[None]:
     """Around a search: write down its arguments where nobody has yet, unless the folder is another one's."""
     if folder is None or (file := folder / _COMMAND).exists():
+        if folder is not None and not (folder / "search.json").exists():
+            find(folder)  # raises for a file of the user's, with which `resume` would fail
         yield
         return
     command = {"schema": COMMAND.schema, "folder": str(Path.cwd()), "arguments": list(arguments)}
