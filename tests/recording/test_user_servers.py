@@ -18,9 +18,13 @@ from dscheck.checker.errors import DscheckError
 from dscheck.recording.matrix import table
 from dscheck.recording.processes import descendants, program, wait_until
 from dscheck.recording.systems import system_class
+from dscheck.recording.systems.placeholders import POSTGRES_QUOTED
+from dscheck.recording.systems.schema_changes import refuse_schema_change
 from dscheck.recording.systems.search_path import require_one_transaction
-from dscheck.recording.systems.sql import Database
+from dscheck.recording.systems.sql import Database, SqlSession
 from dscheck.recording.systems.sqlite import Sqlite
+from dscheck.recording.systems.urls import mariadb_login
+from dscheck.recording.workloads import WORKLOADS, workload_class
 from recording.available import on
 from recording.conftest import FOREVER
 from recording.pgbouncer import pgbouncer
@@ -165,6 +169,46 @@ def test_behind_pgbouncer_a_workload_cannot_leave_its_schema(theirs: Database) -
         with pytest.raises(DscheckError, match="one by one"):
             session.run("COMMIT; DELETE FROM test")
         session.run("COMMIT")
+
+
+@both
+def test_a_workload_cannot_switch_to_the_tables_of_the_user(theirs: Database) -> None:
+    switch = "SET search_path TO public" if theirs.name == "postgres" else "USE dscheck"
+    Path("mine.py").write_text(WORKLOAD.replace("tables = (", f"tables = ({switch!r}, "))
+    done = dscheck("record", url_of(theirs), "--for", "0.1s", "--workload", "mine.py")
+    assert (done.exit_code, "would mean your own tables" in done.output) == (4, True), done.output
+
+
+def test_statements_that_change_the_schema_are_found() -> None:
+    for text in ("SELECT 'USE x; SET SCHEMA'", "UPDATE t SET schema = 1", "SHOW search_path", "-- USE x"):
+        refuse_schema_change(text, POSTGRES_QUOTED)
+    changes = ("/* a */ use shop", "SELECT 1;\nSET LOCAL search_path = a", "SET SCHEMA 'a'")
+    for text in (*changes, "SELECT pg_catalog.set_config('search_path', '', false)", 'SET "search_path" = a'):
+        with pytest.raises(DscheckError, match="your own tables"):
+            refuse_schema_change(text, POSTGRES_QUOTED)
+
+
+@pytest.mark.parametrize("name", [name for name in WORKLOADS if workload_class(name).needs == "SQL"])
+def test_built_in_workloads_qualify_every_table(name: str, tmp_path: Path, monkeypatch) -> None:
+    tables, run = set(), SqlSession.run
+
+    def unqualified(session, statement, *values):
+        tables.update(re.findall(r"\b(?:FROM|INTO|^UPDATE|TABLE|ON) ([\w.]+)", statement))
+        return run(session, statement.replace("ours.", ""), *values)
+
+    monkeypatch.setattr(Database, "qualified", lambda _, table: f"ours.{table}")
+    monkeypatch.setattr(SqlSession, "run", unqualified)
+    dscheck(
+        "record", "sqlite", "--workload", name, "--for", "0.01s", "--clients", 1, "--into", tmp_path / "r"
+    )
+    assert tables
+    assert [table for table in tables if not table.startswith("ours.")] == []
+
+
+def test_a_mariadb_url_that_demands_tls_is_refused() -> None:
+    assert mariadb_login("mysql://me:pw@localhost/?ssl-mode=DISABLED&charset=utf8") == ("me", b"pw")
+    with pytest.raises(DscheckError, match="cannot enforce TLS"):
+        mariadb_login("mysql://me:pw@localhost/?ssl-mode=REQUIRED")
 
 
 @only_postgres

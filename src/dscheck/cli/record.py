@@ -92,7 +92,7 @@ _OPTIONS: Final = (
         help="Reads and writes in one transaction, at most.",
     ),
     _load("--seed", type=int, default=0, help="Of what clients choose to do."),
-    _leaves("--into", type=click.Path(path_type=Path), help="The folder.  [default: a new one here]"),
+    _leaves("--into", type=click.Path(path_type=Path), help="A new folder for the run.  [default: one here]"),
     _leaves("--verify", is_flag=True, help="Judge the history, and write a page with it."),
     allow_vacuous("What becomes of it"),
 )

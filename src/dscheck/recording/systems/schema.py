@@ -36,11 +36,14 @@ class Schema:
         self._is_ours = True  # before the reply, which an interrupt or a broken connection may lose
         try:
             cursor.execute(f"CREATE SCHEMA {self.name}")
-        except self._error:
+        except self._error as error:
             with suppress(self._error):
                 cursor.execute("SELECT 1")
                 self._is_ours = False  # the connection works, so the error was the server's refusal
-            raise
+            if self._is_ours:
+                raise
+            need = "a run needs the right to create a schema (in MariaDB, a database) of its own"
+            raise self._error(f"{need}: {error}") from None
 
     def drop(self, drop: Callable[[Any], None], where: str) -> None:
         """Call `drop` with a cursor if the schema is ours.  Raises SchemaLeftError if that fails."""

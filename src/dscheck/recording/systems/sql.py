@@ -14,6 +14,7 @@ from dscheck.checker.redaction import redact
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.placeholders import POSTGRES_QUOTED, to_format_style
 from dscheck.recording.systems.schema import Schema
+from dscheck.recording.systems.schema_changes import refuse_schema_change
 from dscheck.recording.systems.system import NoEffect, Session, System
 
 CONNECTIONS: Final = 1_010
@@ -139,11 +140,17 @@ class SqlSession(Session):
     def is_open(self) -> bool:
         return self._connection is not None
 
+    @property
+    def table_prefix(self) -> str:
+        return self.database.qualified("")
+
     def _connect(self) -> Any:
         return self.database.connect()
 
     def run(self, statement: str, *values: Any) -> list[tuple[Any, ...]]:
         """What a statement of SQL gives; `?` stands for a value."""
+        if self.database.schema:
+            refuse_schema_change(statement, self.database.quoted)
         if self._connection is None:
             self._connection = self._connect()
             self._cursor = self._connection.cursor()  # one for all: to DuckDB each is a connection of its own
@@ -213,7 +220,8 @@ class SqlSession(Session):
             self.database.skipping = ""
 
     def fill(self, table: str, values: str, keys: range) -> None:
-        self.run(f"INSERT INTO {table} VALUES " + ", ".join(f"({key}, {values})" for key in keys))
+        name = table if "." in table else self.database.qualified(table)
+        self.run(f"INSERT INTO {name} VALUES " + ", ".join(f"({key}, {values})" for key in keys))
 
     def read(self, key: int) -> int | None:
         [[value]] = self.run(f"SELECT value FROM {self._registers} WHERE id = ?", key)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import signal
 import socket
 from abc import ABC, abstractmethod
@@ -203,6 +204,15 @@ class Session(ABC):
     @abstractmethod
     def run(self, statement: str, *values: Any) -> Any:
         """What a statement of the system's own language gives."""
+
+    def run_qualified(self, statement: str, *values: Any) -> Any:
+        """Run SQL in which `@.name` stands for the full name of a table of this run."""
+        return self.run(re.sub(r"(?<= )@\.(?=\w)", self.table_prefix, statement), *values)
+
+    @property
+    def table_prefix(self) -> str:
+        """The schema of this run and a dot, or nothing."""
+        return ""
 
     @abstractmethod
     def close(self) -> None:

@@ -12,6 +12,8 @@ from urllib.parse import SplitResult, unquote, unquote_to_bytes, urlsplit
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.redaction import redact
 
+_TLS: Final = re.compile("(?i)ssl|tls|usessl|requiressl")
+_OPTIONAL_TLS: Final = ("disabled", "disable", "preferred", "prefer", "false", "0")
 _GROUPS: Final = ("client", "client-server", "client-mariadb")
 """The groups of an option file that every client of MariaDB reads."""
 
@@ -41,6 +43,11 @@ def mariadb_login(url: str) -> tuple[str, bytes]:
     """Return user and password: from the URL, else from ~/.my.cnf, else root and MYSQL_PWD."""
     at = split(url)
     query = dict(pair.partition("=")[::2] for pair in at.query.split("&"))
+    if wanted := [name for name in query if _TLS.match(name) and query[name].lower() not in _OPTIONAL_TLS]:
+        raise DscheckError(
+            f"{redact(url, [url])}: dscheck cannot enforce TLS for MariaDB, which {wanted[0]} asks for; "
+            "remove it, and use a tunnel if the network is not trusted"
+        )
     user = at.username or query.get("user")
     password = query.get("password") if at.password is None else at.password  # `root:@host` says: none
     file = {} if user and password is not None else _client_options(Path(os.path.expanduser("~/.my.cnf")))

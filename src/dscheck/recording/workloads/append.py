@@ -11,7 +11,7 @@ from dscheck.recording.workloads.workload import Client, Workload
 class Append(Workload):
     """Appends and reads of lists."""
 
-    tables = ("CREATE TABLE lists (id INTEGER PRIMARY KEY, items TEXT NOT NULL)",)
+    tables = ("CREATE TABLE @.lists (id INTEGER PRIMARY KEY, items TEXT NOT NULL)",)
     filled = ("lists", "''")
 
     def act(self, client: Client) -> None:
@@ -20,9 +20,11 @@ class Append(Workload):
             for reads in steps:
                 key = self.key(client, uses=12)
                 if reads:
-                    [[items]] = client.session.run("SELECT items FROM lists WHERE id = ?", key)
+                    [[items]] = client.session.run_qualified("SELECT items FROM @.lists WHERE id = ?", key)
                     told.read(key, [int(item) for item in items.split()])
                 else:
                     item = client.next()
                     told.append(key, item)
-                    client.session.run("UPDATE lists SET items = items || ? WHERE id = ?", f" {item}", key)
+                    client.session.run_qualified(
+                        "UPDATE @.lists SET items = items || ? WHERE id = ?", f" {item}", key
+                    )

@@ -11,17 +11,17 @@ class Outbox(Queue):
 
     needs = "SQL"
     tables = (
-        "CREATE TABLE orders (id INTEGER PRIMARY KEY)",
-        "CREATE TABLE outbox (id INTEGER PRIMARY KEY, sent INTEGER NOT NULL)",
-        "CREATE INDEX unsent ON outbox (sent, id)",
+        "CREATE TABLE @.orders (id INTEGER PRIMARY KEY)",
+        "CREATE TABLE @.outbox (id INTEGER PRIMARY KEY, sent INTEGER NOT NULL)",
+        "CREATE INDEX unsent ON @.outbox (sent, id)",
     )
 
     def put(self, session: Session, job: int) -> None:
-        session.run("INSERT INTO orders VALUES (?)", job)
-        session.run("INSERT INTO outbox VALUES (?, 0)", job)
+        session.run_qualified("INSERT INTO @.orders VALUES (?)", job)
+        session.run_qualified("INSERT INTO @.outbox VALUES (?, 0)", job)
 
     def take(self, session: Session) -> int | None:
-        found = session.run("SELECT id FROM outbox WHERE sent = 0 ORDER BY id LIMIT 1")
+        found = session.run_qualified("SELECT id FROM @.outbox WHERE sent = 0 ORDER BY id LIMIT 1")
         for (message,) in found:
-            session.run("UPDATE outbox SET sent = 1 WHERE id = ?", message)
+            session.run_qualified("UPDATE @.outbox SET sent = 1 WHERE id = ?", message)
         return found[0][0] if found else None

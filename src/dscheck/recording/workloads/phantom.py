@@ -12,7 +12,7 @@ _SEATS: Final = 4
 class Phantom(Workload):
     """Who finds a table free takes a seat at it, and who looks twice should see the same."""
 
-    tables = ("CREATE TABLE seats (id INTEGER PRIMARY KEY, value INTEGER)",)
+    tables = ("CREATE TABLE @.seats (id INTEGER PRIMARY KEY, value INTEGER)",)
 
     def act(self, client: Client) -> None:
         first = self.key(client, uses=4) * _SEATS
@@ -20,8 +20,8 @@ class Phantom(Workload):
         with client.transaction() as told:
             for turn in range(2):
                 found = dict(
-                    client.session.run(
-                        "SELECT id, value FROM seats WHERE id BETWEEN ? AND ?", seats[0], seats[-1]
+                    client.session.run_qualified(
+                        "SELECT id, value FROM @.seats WHERE id BETWEEN ? AND ?", seats[0], seats[-1]
                     )
                 )
                 for seat in seats:
@@ -29,5 +29,5 @@ class Phantom(Workload):
                 if turn == 0 and not found and client.dice.random() < 0.5:
                     seat, value = client.dice.choice(seats), client.next()
                     told.write(seat, value)
-                    client.session.run("INSERT INTO seats VALUES (?, ?)", seat, value)
+                    client.session.run_qualified("INSERT INTO @.seats VALUES (?, ?)", seat, value)
                     return

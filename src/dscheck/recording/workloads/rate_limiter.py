@@ -20,7 +20,7 @@ class RateLimiter(Workload):
     """Who finds a token takes it: with the last one two get through, if both find it."""
 
     tables = (
-        "CREATE TABLE buckets (id INTEGER PRIMARY KEY, tokens BIGINT NOT NULL, moment BIGINT NOT NULL)",
+        "CREATE TABLE @.buckets (id INTEGER PRIMARY KEY, tokens BIGINT NOT NULL, moment BIGINT NOT NULL)",
     )
     filled = ("buckets", f"{_CAPACITY * _TOKEN}, 0")
     header: ClassVar = {"datatype": "rate-limiter", "hints": {"capacity": _CAPACITY, "rate": _RATE}}
@@ -28,12 +28,14 @@ class RateLimiter(Workload):
     def act(self, client: Client) -> None:
         key, moment = self.key(client, uses=30), monotonic_ns() // _TICK * _TICK
         with client.call("allow", moment, key=key) as call:
-            [[tokens, latest]] = client.session.run("SELECT tokens, moment FROM buckets WHERE id = ?", key)
+            [[tokens, latest]] = client.session.run_qualified(
+                "SELECT tokens, moment FROM @.buckets WHERE id = ?", key
+            )
             moment = max(moment, latest)
             tokens = min(tokens + (moment - latest) * _RATE, _CAPACITY * _TOKEN)
             call.result = tokens >= _TOKEN
-            client.session.run(
-                "UPDATE buckets SET tokens = ?, moment = ? WHERE id = ?",
+            client.session.run_qualified(
+                "UPDATE @.buckets SET tokens = ?, moment = ? WHERE id = ?",
                 tokens - _TOKEN * call.result,
                 moment,
                 key,

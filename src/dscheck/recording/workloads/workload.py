@@ -161,7 +161,7 @@ class Workload(ABC):
         session.prepare()
         self._newest, self._rows = shared(c_int64), shared(c_int64)
         for statement in self.tables:
-            session.run(statement)
+            session.run_qualified(statement)
         self.fill(session)
 
     def fill(self, session: Session) -> None:
