@@ -209,6 +209,8 @@ def moment(cell: Any, unit: str | None) -> int | Decimal | None:
     Numbers are in the unit, nanoseconds by default; dates and times as in ISO 8601 count from 1970, in UTC
     unless they say otherwise.  Raises ValueError.
     """
+    if _is_short_integer(cell) and (whole := int(cell) * UNITS[unit or "ns"]) < _MOST:
+        return whole
     if isinstance(cell, str):
         cell = cell.strip()
         if cell in _EMPTY:
@@ -230,6 +232,11 @@ def moment(cell: Any, unit: str | None) -> int | Decimal | None:
     if exact % 1 and len(exact.normalize().as_tuple().digits) > _DIGITS_OF_A_FLOAT:
         raise ValueError(_TOO_FINE.format(str(cell)))
     return exact
+
+
+def _is_short_integer(cell: Any) -> bool:
+    """Whether a cell has up to 19 digits and nothing else, as most times do."""
+    return type(cell) is str and len(cell) < 20 and cell.isdigit() and cell.isascii()
 
 
 def _of_date(text: str) -> int:
@@ -255,6 +262,8 @@ def _since_1970(moment: datetime) -> int:
 def is_fraction(cell: Any) -> bool:
     """Whether a cell is a number with a point or an exponent: a time in seconds, if no unit is told."""
     if isinstance(cell, str):
+        if cell.isdigit():
+            return False
         text = cell.strip()
         return bool(_DECIMAL.fullmatch(text)) and not _WHOLE.fullmatch(text)
     return isinstance(cell, float) or (isinstance(cell, Decimal) and cell.as_tuple().exponent != 0)
@@ -268,6 +277,8 @@ def zone(cell: Any) -> str | None:
 
 def decimals(cell: Any) -> int:
     """How many digits a time has behind its second, or behind its point."""
+    if _is_short_integer(cell):
+        return 0
     text = repr(cell) if isinstance(cell, float) else str(cell).strip()
     if found := _WITH_FRACTION.fullmatch(text):
         return len(found["digits"])
@@ -276,6 +287,8 @@ def decimals(cell: Any) -> int:
 
 def whole_digits(cell: Any) -> int | None:
     """How many digits a time has before its point; 0 for a date, None for an empty cell."""
+    if _is_short_integer(cell):
+        return len(cell)
     if isinstance(cell, str):
         cell = cell.strip()
         if cell in _EMPTY:
