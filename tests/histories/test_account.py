@@ -55,11 +55,20 @@ def test_unrelated_column_of_bits_is_listed_and_not_used(saved):
         ("error", ["put,a,1,", "get,a,1,", "get,b,,key not found"], "holds"),
         ("health", ["put,a,1,ok", "get,a,1,ok", "get,a,7,error"], "undecided"),
         ("health", ["put,a,1,ok", "get,a,1,ok", "get,a,1,error"], "holds"),
+        ("status", ["put,a,1,200", "delete,a,,404"], "violated"),
+        ("status", ["get,a,-,200", "put,a,1,200", "get,a,1,200"], "holds"),
+        ("found", ["put,a,1,", "get,b,0,false", "get,a,1,true"], "undecided"),
         ("sqlstate", ["put,a,1,00000", "put,a,2,40001", "get,a,1,00000"], "undecided"),
     ],
 )
 def test_ambiguous_status_holds_only_under_every_reading(column, rows, expected, saved):
     assert verdict(saved(table(f"op,key,value,{column}", *rows))) == expected
+
+
+@pytest.mark.parametrize(("key", "expected"), [("k", "violated"), ("j", "holds")])
+def test_delete_that_found_nothing_is_checked_among_events(key, expected, saved):
+    rows = f"call,a,put,k,1,\nreturn,a,put,k,,200\ncall,a,delete,{key},,\nreturn,a,,,,404\n"
+    assert verdict(saved(f"type,client,op,key,value,status\n{rows}")) == expected
 
 
 def test_empty_role_says_that_no_column_plays_it(saved):
@@ -78,6 +87,7 @@ def test_empty_role_says_that_no_column_plays_it(saved):
         (table("op,key,value,bucket", "put,a,1,p", "get,a,1,q"), "a part of the key", "key=key"),
         (table("op,key,value,xid", "w,a,1,7", "r,a,1,7"), "may be the transaction", "transaction="),
         (table("op,key,value", "put,,1", "get,a,"), "line 2: it has no key", "key=key"),
+        (table("op,value,result", "write,1,OK", "read,,TIMEOUT", "read,1,"), "how it went", "outcome=result"),
         (table("op,value,status", "write,1,0", "write,2,1"), "either 0 or 1", "outcome="),
         (
             "tid,op,key,value\n1,w,x,1\n2,r,x,1\n2,w,x,2\n1,r,x,2\n",

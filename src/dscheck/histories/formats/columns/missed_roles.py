@@ -19,6 +19,7 @@ from dscheck.checker.amounts import listed
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty, moment
 from dscheck.histories.formats.columns.mapping import words_in
+from dscheck.histories.formats.columns.statuses import BINARY, known_status, word_of
 from dscheck.histories.formats.columns.table import FINDING, GIVING, READING, Table
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL
@@ -144,12 +145,20 @@ def _check_value_and_result(table: Table) -> None:
     if table.has("argument") or not table.has("value", "result"):
         return
     rows = zip(table.functions, table.values("value"), table.values("result"), table.lines, strict=True)
+    written = {word_of(cell) for cell in table.cells("value") or ()}
     for name, value, result, line in rows:
-        if name in FINDING and None not in (value, result) and value != result:
+        if name not in FINDING or result is None or value == result:
+            continue
+        word = word_of(result)
+        if value is not None or (word not in written and not word.isdigit() and _is_status(word)):
             header = table.roles.header("result")
             what = f"{name} has a {table.roles.header('value')} and a {header}, and found only one of them"
             fix = f"if {header} says how it went: {{columns=outcome={header}}}"
             raise HistoryError(what, line=line, fix=fix)
+
+
+def _is_status(word: str) -> bool:
+    return word not in BINARY and known_status(word) is not None
 
 
 def _may_be_key(table: Table, names: set[str], cells: Sequence[Any]) -> bool:

@@ -25,6 +25,7 @@ _NEGATIVE: Final = {
     *("fail", "failed", "failure", "error", "errors", "err", "errno", "errored", "exception", "fault"),
     *("timeout", "timedout", "timed", "aborted", "rejected", "rolled", "rollback", "cancelled", "canceled"),
 }
+_PRESENT: Final = {"found", "exists", "present"}
 _NEUTRAL: Final = {"outcome", "status", "rc", "sqlstate", "retcode", "exitcode", "returncode", "verdict"}
 _QUALIFIED: Final = {
     *("code", "state", "res", "result", "response", "resp", "reply", "return", "exit", "http", "grpc", "rpc"),
@@ -82,11 +83,21 @@ def suspected_rows(table: Table, unused: Sequence[int]) -> dict[int, tuple[str, 
     found: dict[int, tuple[str, Status]] = {}
     for at in () if "outcome" in table.named else unused:
         header, cells = table.roles.headers[at].strip(), table.columns[at]
+        if words_in(header) & _PRESENT:
+            found |= dict.fromkeys(_placeholders(table, cells), (header, Status.PERHAPS_NOT_FOUND))
         meanings = dict(_unsuccessful_words(table, header, cells))
         for row, cell in enumerate(cells if meanings else ()):
             if meaning := meanings.get(word_of(cell)):
                 found.setdefault(row, (header, meaning))
     return found
+
+
+def _placeholders(table: Table, cells: Sequence[Any]) -> Iterator[int]:
+    """Yield the reads that have a result although this column is false, as with Go's zero values."""
+    rows = zip(table.functions, table.cells("result") or table.cells("value") or (), cells, strict=False)
+    for row, (name, result, cell) in enumerate(rows):
+        if name in _READS and not is_empty(result) and BINARY.get(word_of(cell)) is False:
+            yield row
 
 
 def _combined(outcome: Status | None, error: Status | None) -> Status | None:

@@ -327,7 +327,7 @@ class Table:
     def _nothings(self) -> set[str]:
         """Other words for nothing among its values: those that nobody wrote."""
         told = {cell for role in TOLD for cell in self.cells(role) or () if isinstance(cell, str)}
-        if not (found := told & (OTHER_NOTHINGS | NOT_AVAILABLE)):
+        if not (found := told & {*OTHER_NOTHINGS, *NOT_AVAILABLE, "-", "N/A"}):
             return found
         return found - {cell for cell in self._written() if isinstance(cell, str)}
 

@@ -48,8 +48,7 @@ def history_of(table: Table) -> History:
     check_roles(table, free)
     table.check_times()
     found, mapped = statuses(table)
-    if shape is operations:
-        table = _with_failed_deletes_as_gets(table, found)
+    table = _with_failed_deletes_as_gets(table, shape, found)
     endings = Endings(found, suspected_rows(table, free))
     history = shape(table, endings)
     check_keys_of_rows(table, history)
@@ -95,13 +94,23 @@ def _shape_of(table: Table) -> tuple[Shape, set[str]]:
     return operations, used | times | {"micro", "begin_stamp", "commit_stamp"}
 
 
-def _with_failed_deletes_as_gets(table: Table, found: Sequence[Status | None]) -> Table:
+def _with_failed_deletes_as_gets(table: Table, shape: Shape, found: Sequence[Status | None]) -> Table:
     """A delete that did not find its key is a get of nothing; a store's deletes have no checked result."""
-    if Status.NOT_FOUND not in found or not table.has("function") or "get" not in table.functions:
+    if Status.NOT_FOUND not in found or "delete" not in table.functions:
         return table
-    rows = zip(table.functions, found, strict=True)
+    if shape is not transactions and {"get", "put"}.isdisjoint(table.functions):
+        return table
+    names = list(table.functions)
+    calls = table.cells("call") or table.cells("process") if shape is events else None
+    previous: dict[str, int] = {}
+    for row, status in enumerate(found):
+        call = str(calls[row]) if calls else str(row)
+        rows = {row, previous.get(call, row)}  # of an event: the return and its call
+        if status is Status.NOT_FOUND and {names[one] for one in rows} - {""} == {"delete"}:
+            for one in rows:
+                names[one] = "get"
+        previous[call] = row
     columns = list(table.columns)
-    names = ["get" if (name, status) == ("delete", Status.NOT_FOUND) else name for name, status in rows]
     columns[table.roles.columns["function"]] = names
     return replace(table, columns=columns)
 
