@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from dataclasses import replace
 
-from dscheck.checker.account import Account
+from dscheck.checker.account import Account, Omission
 from dscheck.checker.consistency.judgement import Judgement
 from dscheck.checker.errors import DscheckError
 from dscheck.checker.verdict import Verdict
@@ -15,29 +15,34 @@ from dscheck.histories.history import History
 def without_cleared_doubts(
     account: Account,
     history: History,
-    judgements: Iterable[Judgement],
+    judgements: list[Judgement],
     check: Callable[[History], Iterable[Judgement]],
-) -> Account:
-    """Return the account without those doubts, if each level that holds does so under every other reading.
+) -> tuple[Account, list[Judgement]]:
+    """Remove those doubts from all accounts, if each level that holds does so under every other reading.
 
     Args:
         check: checks another history at the same levels.
     """
-    readings, holding = history.other_readings, _holding(judgements)
+    readings = history.other_readings
+    holding = {one.level for one in judgements if one.verdict is Verdict.HOLDS}
     if readings is None or not holding:
-        return account
+        return account, judgements
     try:
         others = (replace(other, hints=history.hints) for other in readings.histories)
-        if not all(holding <= _holding(check(other)) for other in others):
-            return account
+        if not all(holding <= _holding_without_doubt(check(other)) for other in others):
+            return account, judgements
     except DscheckError:  # that reading does not fit the data type
-        return account
+        return account, judgements
+    cleared = [replace(one, account=_cleared(one.account, readings.omissions)) for one in judgements]
+    return _cleared(account, readings.omissions), cleared
+
+
+def _cleared(account: Account, omissions: Container[Omission]) -> Account:
     left_out = (
-        replace(one, may_hide_violation=False) if one in readings.omissions else one
-        for one in account.left_out
+        replace(one, may_hide_violation=False) if one in omissions else one for one in account.left_out
     )
     return replace(account, left_out=tuple(left_out))
 
 
-def _holding(judgements: Iterable[Judgement]) -> set[str]:
-    return {one.level for one in judgements if one.verdict is Verdict.HOLDS}
+def _holding_without_doubt(judgements: Iterable[Judgement]) -> set[str]:
+    return {one.level for one in judgements if one.verdict is Verdict.HOLDS and not one.account.doubts}

@@ -148,7 +148,7 @@ def _verify_whole(
     except LimitReached as reached:
         return undecided(history, f"{reached} before anything was judged", consistency)
     account = account_of(history, datatype, model, checks.strongest_of)
-    account = without_cleared_doubts(
+    account, judgements = without_cleared_doubts(
         account, history, judgements, lambda other: checks.levels_of(_with_our_names(other, given), asked)
     )
     known = checks.implications
