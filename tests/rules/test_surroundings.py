@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import functools
+import gc
 import heapq
 import itertools
 import os
@@ -272,3 +273,19 @@ def test_method_that_setup_and_a_helper_object_call_is_watched():
 
     with pytest.raises(HiddenState, match="reads the clock"):
         explore(Timed(), deadlock=False)
+
+
+def test_a_clock_in_a_callback_of_the_garbage_collector_is_not_the_models():
+    class Collects(Model):
+        done: bool = var(False)
+
+        @action
+        def step(self):
+            gc.collect(0)
+            self.done = random.Random(1).random() < 2
+
+    gc.callbacks.append(timed := lambda *_: time.perf_counter())
+    try:
+        assert explore(Collects()).states == 2
+    finally:
+        gc.callbacks.remove(timed)

@@ -5,6 +5,7 @@ The hook slows a run down, so it is installed only for a model whose code names 
 
 from __future__ import annotations
 
+import gc
 import random
 import sys
 from collections.abc import Collection, Iterator
@@ -19,6 +20,7 @@ _MODULES = ("random", "secrets", "uuid")
 _ENTROPY = frozenset(("urandom", "getrandom"))
 _COUNTERS = ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime")
 _CLOCKS = frozenset((*_COUNTERS, *(f"{name}_ns" for name in _COUNTERS), "now", "utcnow", "today"))
+_MAY_READ_CLOCKS = ("logging", "loguru", "structlog", "dscheck", "threading")
 _SHARED: Any = random.random.__self__  # type: ignore[attr-defined]
 """The generator behind the functions of `random`."""
 
@@ -87,11 +89,7 @@ class _Hook:
                 self._note(frame, "draws a random number", CHOOSE)
         elif name in _ENTROPY or (name.startswith("generate_time") and _package(frame) == "uuid"):
             self._note(frame, "draws a random number", f"{CHOOSE}, or count ids in a variable, var(0)")
-        elif (
-            name in _CLOCKS
-            and _is_clock(function)
-            and _package(frame) not in ("logging", "dscheck", "threading")
-        ):
+        elif name in _CLOCKS and _is_clock(function) and _package(frame) not in _MAY_READ_CLOCKS:
             self._note(frame, "reads the clock", _TICK)
 
     def _note(self, frame: FrameType, what: str, advice: str) -> None:
@@ -100,6 +98,9 @@ class _Hook:
             stack.append(caller)
         if any(_package(each) in ("importlib", "_frozen_importlib") for each in stack):
             return  # a module that is imported in the run initialises itself
+        callbacks = [getattr(callback, "__code__", None) for callback in gc.callbacks]
+        if any(each.f_code in callbacks for each in stack):
+            return  # a garbage collection happened to begin in the run; Hypothesis times those
         at = next((each for each in stack if _package(each) not in (*_MODULES, "numpy")), frame)
         where = f"{at.f_code.co_filename}, line {at.f_lineno}"
         self.found = f"{what} ({where}), so the search would see one outcome only; {advice}"
