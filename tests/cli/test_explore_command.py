@@ -126,7 +126,7 @@ def test_json_is_written_whole_or_not_at_all(tmp_path: Path, monkeypatch: pytest
     file = tmp_path / "result.json"
     file.write_text("precious", "utf-8")
     monkeypatch.setattr(os, "replace", fail)
-    result = dscheck("explore", "two_phase_commit", "--json", file)
+    result = dscheck("explore", "two_phase_commit", "--json", file, "--force")
     assert result.exit_code == 4
     assert f"cannot write {file}: No space left on device" in result.output
     assert [path.read_text("utf-8") for path in tmp_path.iterdir()] == ["precious"]

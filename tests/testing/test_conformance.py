@@ -106,6 +106,7 @@ def test_a_list_of_the_model_is_a_list_of_names() -> None:
     conforms(LineModel, Line)
 
 
+@pytest.mark.slow  # five examples need not contain the shortest run
 def test_a_difference_is_told_with_the_shortest_run() -> None:
     class Tired(Lock):
         def release(self, client: str) -> None:
