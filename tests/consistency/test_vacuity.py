@@ -139,3 +139,15 @@ def test_a_malformed_account_is_refused(tmp_path):
     refused = dscheck("verify", saved(tmp_path, PAIRS["register"][:2], hints={"account": {"untested": 1}}))
     assert refused.exit_code == 4
     assert "the account is malformed" in refused.output
+
+
+def test_counts_that_a_set_returns_may_hide_a_violation(tmp_path):
+    added, again, seen = op("add", "a", 1), op("add", "a", 0), op("read", None, ["a"])
+    assert verify(saved(tmp_path, [added, again, op("remove", "a", 1), added, seen]))
+    assert "one add too many" in verify(saved(tmp_path, [added, added, seen])).sentence()
+
+
+def test_unchecked_results_of_delete_are_listed(tmp_path):
+    result = verify(saved(tmp_path, [op("delete", None, False), *PAIRS["kv"][:2]]))
+    assert result.verdict is Verdict.HOLDS
+    assert [one.what for one in result.account.left_out] == ["results of delete"]

@@ -6,6 +6,7 @@ is now.  A judge may only use what certainly says what was done.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from enum import Enum, auto
@@ -135,6 +136,10 @@ def with_clear_results(history: History, specification: Specification) -> tuple[
             hint = _second_receipt(history, rows) if function == "pay" else hint
             told.append(f"results of {function}, such as {value_text(passed[0])}, are not looked at{hint}")
             left_out.append(_unchecked_results(history, specification.name, function, rows))
+        elif function == "delete" and False in meanings:
+            left_out.append(
+                Omission("results of delete", len(rows), "whether the key existed is not checked")
+            )
     account = history.account + Account(left_out=tuple(left_out))
     return replace(history, result=result, account=account), tuple(told)
 
@@ -146,10 +151,28 @@ def _unchecked_results(history: History, datatype: str, function: str, rows: Cod
         suspicion = "they look like values of the counter, but not all of them fit"
     elif function == "pay" and _are_unshared(history, rows):
         suspicion = _second_receipt(history, rows).removeprefix("; ")
+    elif datatype == "set" and _changes_too_often(history, function, rows):
+        suspicion = f"if 1 means that the set changed, as for Redis, one {function} too many returned it"
+        remedy = "record true and false for that, or null if they only acknowledge the call"
+        return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
     if not suspicion:
         return Omission(f"results of {function}", len(rows), "read as acknowledgements")
     remedy = "record null if they only acknowledge the call" + _COUNTERS * (datatype == "counter")
     return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
+
+
+def _changes_too_often(history: History, function: str, rows: Codes) -> bool:
+    """Whether results are 0 and 1, and an element has more 1s than the opposite calls on it allow."""
+    if not np.isin(history.result[rows], (0, 1)).all():
+        return False
+
+    def elements(chosen: Codes) -> Counter[tuple[int, int]]:
+        return Counter(zip(history.key[chosen].tolist(), history.argument[chosen].tolist(), strict=True))
+
+    undone = np.flatnonzero(
+        history.calls("add", "remove") & ~history.calls(function) & (history.outcome != FAIL)
+    )
+    return max((elements(rows[history.result[rows] == 1]) - elements(undone)).values(), default=0) > 1
 
 
 class Elsewhere(dict[str, list[object]]):
