@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import ast
 import json
+from dataclasses import replace
 
 import pytest
 
-from dscheck import Verdict
+from dscheck import Verdict, explore, prove, verify
 from dscheck.checker.account import Account, Doubt, Exercise, Guess, Omission
+from house import modules, tree
 
 CHECKED = Account(exercised=(Exercise("operation", 3, {"ok": 2, "failed": 1}),))
 HARMLESS = Account(left_out=(Omission("column node", 1, "not used"),))
@@ -61,3 +64,34 @@ def test_json_round_trip():
 def test_malformed_json_is_refused(data):
     with pytest.raises(ValueError, match="the account is malformed"):
         Account.from_json(data)
+
+
+def test_no_other_code_makes_the_verdict_holds():
+    """Elsewhere it is only compared with; the history checkers' results all pass through `Verification`."""
+    wrong = []
+    for name, path in modules().items():
+        if name == "dscheck.checker.account" or name.startswith("dscheck.checker.consistency."):
+            continue
+        allowed = (ast.Compare, ast.MatchValue, ast.Dict)
+        compared = {
+            inner for node in ast.walk(tree(path)) if isinstance(node, allowed) for inner in ast.walk(node)
+        }
+        for node in ast.walk(tree(path)):
+            if isinstance(node, ast.Attribute) and node.attr == "HOLDS" and node not in compared:
+                wrong.append(f"{name}:{node.lineno}")
+    assert wrong == []
+
+
+@pytest.mark.parametrize(
+    "run",
+    [
+        lambda: explore("peterson"),
+        lambda: prove("peterson"),
+        lambda: verify([{"process": 0, "f": "read", "call": 1, "return": 2}]),
+    ],
+    ids=["explore", "prove", "verify"],
+)
+def test_no_result_can_be_constructed_as_holds_against_its_account(run):
+    result = run()
+    assert result.verdict is Verdict.HOLDS
+    assert replace(result, account=result.account + UNTESTED).verdict is Verdict.UNDECIDED
