@@ -41,6 +41,8 @@ def test_what_is_told(table: Path) -> None:
         "load         2 keys, Gini 0.30; the top 2 have 100% of 5 accesses",
         "  x          4  ##############################",
         "  y          1  ########",
+        "  read as   process=process, function=function, key=key, argument=argument, result=result, "
+        "outcome=outcome, invoked=start_ms, returned=end_ms (--columns)",
     ]
 
 
