@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
-from itertools import combinations, groupby
+from itertools import groupby, permutations
 from typing import Any, Final
 
 import numpy as np
@@ -112,13 +112,15 @@ def missed_times(table: Table, unused: Sequence[int]) -> Iterator[Omission]:
     if "invoked" in table.named:
         return
     times = {table.roles.headers[at].strip(): found for at in unused if (found := _times(table.columns[at]))}
-    for pair in combinations(times, 2):
-        for start, end in (pair, pair[::-1]):
-            spans = [(a, b) for a, b in zip(times[start], times[end], strict=True) if None not in (a, b)]
-            if spans and all(a <= b for a, b in spans) and any(a < b for a, b in spans):
-                remedy = f"use --columns invoked={start},returned={end}, or --columns invoked= if not"
-                yield Omission("real time", 1, f"{start} and {end} may be the times", remedy, True)
-                return
+    pairs = []
+    for start, end in permutations(times, 2):
+        spans = [(a, b) for a, b in zip(times[start], times[end], strict=True) if None not in (a, b)]
+        if all(a <= b for a, b in spans) and any(a < b for a, b in spans):
+            pairs.append((max((b - a) / (abs(b) or 1) for a, b in spans), start, end))
+    if pairs:
+        _, start, end = min(pairs)  # the two that are closest, relative to their size
+        remedy = f"use --columns invoked={start},returned={end}, or --columns invoked= if not"
+        yield Omission("real time", 1, f"{start} and {end} may be the times", remedy, True)
 
 
 def _times(cells: Sequence[Any]) -> list[Any]:
