@@ -55,7 +55,10 @@ def account_of(
         exercised=(Exercise("operation" if history.micro is None else "transaction", len(history), parts),),
         untested=(Doubt(f"nothing was tested: {reason}", _REMEDY),) if reason else (),
     )
-    return Account(guesses=read_as[1:] if history.format == "built" else read_as) + history.account + counted
+    own = history.account
+    if len(history.functions) == 1:  # a recorder's counts for the only function would repeat the total
+        own = replace(own, exercised=tuple(one for one in own.exercised if one.parts != parts))
+    return Account(guesses=read_as[1:] if history.format == "built" else read_as) + own + counted
 
 
 def _why_untested(history: History, datatype: str, check: Check) -> str:
