@@ -57,7 +57,7 @@ def test_failures_that_leave_nothing_to_check(datatype, outcome, tmp_path):
         "no operation succeeded": [ended(write, outcome), ended(initial, outcome)],
         "no read succeeded": [write, ended(initial, outcome)],
         "no write succeeded": [ended(write, outcome), initial],
-        "no read succeeded after the first write": [initial, write, ended(initial, outcome)],
+        "no read succeeded after a write of its key": [initial, write, ended(initial, outcome)],
     }
     for reason, operations in cases.items():
         result = verify(saved(tmp_path, operations), model=datatype)
@@ -151,3 +151,28 @@ def test_unchecked_results_of_delete_are_listed(tmp_path):
     result = verify(saved(tmp_path, [op("delete", None, False), *PAIRS["kv"][:2]]))
     assert result.verdict is Verdict.HOLDS
     assert [one.what for one in result.account.left_out] == ["results of delete"]
+
+
+@pytest.mark.parametrize("datatype", ["kv", "list-append"])
+@pytest.mark.parametrize("padding", [0, 1200])
+def test_a_read_of_another_key_is_no_test(datatype, padding, tmp_path):
+    write, seen, initial = ({**one, "key": "x"} if "f" in one else one for one in PAIRS[datatype])
+    other = json.loads(json.dumps(initial).replace('"x"', '"health"'))
+    operations = [write, ended(initial, "info"), *[other] * (padding + 1)]
+    assert verify(saved(tmp_path, operations)).sentence().endswith("after a write of its key")
+    assert verify(saved(tmp_path, [*operations, seen]))
+
+
+def test_operations_that_are_left_out_are_neither_counted_nor_a_test(tmp_path):
+    operations = [op("enqueue", 1), op("dequeue", outcome="info"), op("ack", 1)]
+    result = verify(saved(tmp_path, operations), model="total-queue")
+    assert result.sentence().endswith("no read succeeded")
+    assert (result.account.exercised[0].count, result.account.left_out[0].count) == (2, 1)
+
+
+def test_an_unknown_function_excuses_a_violation_unless_it_is_accepted(tmp_path):
+    write, _, stale = PAIRS["list-append"]
+    assert verify(saved(tmp_path, [write, op("compact"), stale])).verdict is Verdict.VIOLATED
+    file = saved(tmp_path, [write, op("truncate"), stale])
+    assert verify(file).verdict is Verdict.UNDECIDED
+    assert verify(file, allow_vacuous=True).verdict is Verdict.VIOLATED

@@ -30,7 +30,8 @@ _HARMLESS: Final = frozenset(
     {
         *("ack", "acknowledge", "commit", "assign", "subscribe", "unsubscribe", "seek", "crash"),
         *("debugtopicpartitions", "peek", "size", "length", "stats", "connect", "disconnect", "reconnect"),
-        *("ping", "heartbeat", "sleep", "noop"),
+        *("ping", "heartbeat", "sleep", "noop", "wait", "await", "health", "healthcheck", "status"),
+        *("compact", "vacuum", "analyze", "checkpoint", "snapshot", "backup", "gc", "sync", "fsync"),
     }
 )
 """Functions that neither add, deliver nor remove data."""
@@ -48,6 +49,7 @@ def check_with_ignored(history: History, used: Rows, levels: Sequence[str], chec
     blank = ~used & blank_transactions(history)
     ignored = ~used & ~blank & (history.outcome != FAIL)
     writers = ignored & ~history.calls(*(name for name in history.functions if _explains_nothing(name)))
+    writers &= not history.account.allow_vacuous  # the user accepts that they are left out
     violated = [one.level for one in found if one.verdict is Verdict.VIOLATED]
     if violated and (blank | writers).any():
         names = listed(history.functions[number] for number in np.unique(history.function[blank | writers]))
@@ -58,6 +60,11 @@ def check_with_ignored(history: History, used: Rows, levels: Sequence[str], chec
             found = [_unless_excused(one, again.get(one.level), why) for one in found]
     account = Account(left_out=(*_omissions(history, ignored), *_blank_omissions(blank)))
     return [replace(one, account=one.account + account) for one in found]
+
+
+def left_out_of(history: History, used: Rows) -> Rows | None:
+    """Return the operations that `check_with_ignored` lists as left out; None if there are none."""
+    return None if used.all() else ~used & (history.outcome != FAIL)
 
 
 def with_steps(history: History) -> Rows:

@@ -20,7 +20,7 @@ from dscheck.checker.consistency import databases, datatypes
 from dscheck.checker.consistency.deliveries import check as deliveries
 from dscheck.checker.consistency.exercise import account_of
 from dscheck.checker.consistency.function_names import with_our_names
-from dscheck.checker.consistency.ignored_operations import check_with_ignored, with_steps
+from dscheck.checker.consistency.ignored_operations import check_with_ignored, left_out_of, with_steps
 from dscheck.checker.consistency.implications import Implications, with_implied_verdicts
 from dscheck.checker.consistency.isolation import bank, timestamps
 from dscheck.checker.consistency.isolation import check as isolation
@@ -134,6 +134,8 @@ def _verify_whole(
     """Check a history that is in memory; `began` is the `perf_counter` from which the duration counts."""
     given = model
     history = _with_our_names(history, given)
+    if allow_vacuous:
+        history = replace(history, account=history.account + Account(allow_vacuous=True))
     asked = list(dict.fromkeys(resolve(name) for name in consistency))
     try:
         with _limited(time, memory, is_small=len(history) < _SMALL) as limit:
@@ -147,7 +149,7 @@ def _verify_whole(
             judgements = checks.by_family(asked) if asked else checks.everything()
     except LimitReached as reached:
         return undecided(history, f"{reached} before anything was judged", consistency)
-    account = account_of(history, datatype, model, checks.strongest_of)
+    account = account_of(history, datatype, model, checks.strongest_of, checks.left_out)
     account, judgements = without_cleared_doubts(
         account, history, judgements, lambda other: checks.levels_of(_with_our_names(other, given), asked)
     )
@@ -164,7 +166,7 @@ def _verify_whole(
         weakest_broken=weakest((j.level for j in judgements if j.verdict is Verdict.VIOLATED), known),
         seconds=perf_counter() - began,
         remarks=tuple(filter(None, map(databases.remark, consistency))),
-        account=account + Account(allow_vacuous=allow_vacuous),
+        account=account,
     )
 
 
@@ -224,6 +226,8 @@ class HistoryChecks:
         self._limit = limit
         self._stopped = limit.reached
         """Why nothing more is judged; empty as long as it is."""
+        self.left_out: npt.NDArray[np.bool_] | None = None
+        """The operations that a check so far has left out."""
 
     @property
     def limits(self) -> Limits:
@@ -325,7 +329,10 @@ class HistoryChecks:
 
     def judged(self, family: Family, names: Sequence[str]) -> list[Judgement]:
         """The judgements on levels of one family, which a limit or Ctrl-C may interrupt."""
-        return check_with_ignored(self.history, self._used(family), names, partial(self._checked, family))
+        used = self._used(family)
+        if (left_out := left_out_of(self.history, used)) is not None:
+            self.left_out = left_out if self.left_out is None else self.left_out | left_out
+        return check_with_ignored(self.history, used, names, partial(self._checked, family))
 
     def _used(self, family: Family) -> npt.NDArray[np.bool_]:
         """Return the operations that the checker of a family either looks at or refuses."""
