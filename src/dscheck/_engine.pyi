@@ -486,6 +486,8 @@ class Reader:
         whether operations are those of a set; `unordered`: whether only returns were recorded; `doubts`: what
         the user should know of how it was read; `paired`: whether values were `[key value]`; `skipped`: the
         names of unused fields, the number of lines of other loggers, and how many of those have an event.
+        `error_rows` and `errors` (words): the operations that are not ok and have an error, and the code of
+        the beginning of its source text; transactions have none.
 
         After `drain` the columns are a sample, and `drained` has the last records, the legend, the number of
         all operations, and whether a process went from one key to another within an instant.

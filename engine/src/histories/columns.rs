@@ -1,6 +1,7 @@
 //! A history in columns, as `dscheck.histories.history` has it.
 
 use super::Pool;
+use super::pool::NIL;
 
 /// The position of a return that was not recorded, and the stamp that was not given.
 pub const NEVER: i64 = i64::MAX;
@@ -19,6 +20,7 @@ pub struct Columns {
     pub outcome: Vec<u8>,
     pub key: Vec<i64>,
     pub argument: Vec<i64>,
+    /// Unless the outcome is OK: the text of the error, until `take_errors`.
     pub result: Vec<i64>,
     /// Positions among all invocations and returns.
     pub invoked: Vec<i64>,
@@ -66,6 +68,14 @@ impl Skipped {
 }
 
 impl Columns {
+    /// Removes the errors from the results, and returns their rows and their codes.
+    pub fn take_errors(&mut self) -> (Vec<i64>, Vec<i64>) {
+        let rows = self.outcome.iter().zip(&mut self.result).enumerate();
+        rows.filter(|(_, (outcome, result))| **outcome != OK && **result != NIL)
+            .map(|(row, (_, result))| (row as i64, std::mem::replace(result, NIL)))
+            .unzip()
+    }
+
     /// About how many bytes it takes.
     pub fn size(&self) -> usize {
         let words = 10 * self.process.len() + 2 * self.micro_kind.len();

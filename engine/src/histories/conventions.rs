@@ -61,7 +61,9 @@ pub fn keys(columns: &mut Columns, certain: bool) -> Result<bool, ReadError> {
         let result = pair(&columns.pool, columns.result[row]);
         if let Some((key, argument)) = pair(&columns.pool, columns.argument[row]) {
             (columns.key[row], columns.argument[row]) = (key, argument);
-            columns.result[row] = result.map_or(NIL, |(_, result)| result);
+            if columns.outcome[row] == OK {
+                columns.result[row] = result.map_or(NIL, |(_, result)| result);
+            }
         }
     }
     Ok(true)
@@ -145,6 +147,15 @@ pub fn micro_sets(columns: &mut Columns) {
             columns.micro_value[at] = as_set(&mut columns.pool, &mut known, columns.micro_value[at]);
         }
     }
+}
+
+/// The code of the beginning of an error's text; NIL if there is none, and for transactions.
+pub fn error_code(pool: &mut Pool, function: Option<&str>, error: &str) -> i64 {
+    const MAX_CHARS: usize = 200;
+    if error.is_empty() || function == Some("txn") {
+        return NIL;
+    }
+    pool.text(error.char_indices().nth(MAX_CHARS).map_or(error, |(end, _)| &error[..end]))
 }
 
 fn as_set(pool: &mut Pool, known: &mut HashMap<i64, i64>, code: i64) -> i64 {

@@ -5,6 +5,7 @@
 
 use super::Pool;
 use super::columns::NEVER;
+use super::conventions::error_code;
 use super::edn::Edn;
 use super::error::ReadError;
 use super::operation::{canonical, micros};
@@ -97,7 +98,7 @@ fn read(text: &mut Text, recorder: &mut Recorder, line: u64, of_etcd: bool) -> R
     let told = text.at;
     let is_transaction = !is_nemesis && canonical(name) == "txn" && text.peek() == Some(b'[');
     if is_transaction && micros::<Edn>(text, recorder, true)? {
-        return tell(recorder, line, process, kind, name, Given::Micros);
+        return tell(recorder, line, process, kind, name, Given::Micros, NIL);
     }
     text.at = told;
     let pool = &mut recorder.columns.pool;
@@ -109,7 +110,8 @@ fn read(text: &mut Text, recorder: &mut Recorder, line: u64, of_etcd: bool) -> R
     }
     // What etcd's test calls a failure is an answer: the register held another value.
     let (kind, value) = if is_unequal { ("ok", recorder.columns.pool.truth(false)) } else { (kind, value) };
-    tell(recorder, line, process, kind, name, Given::Code(value))
+    let error = error_code(&mut recorder.columns.pool, Some(name), text.part(text.at, text.bytes.len()));
+    tell(recorder, line, process, kind, name, Given::Code(value), error)
 }
 
 fn tell(
@@ -119,6 +121,7 @@ fn tell(
     kind: &str,
     name: &str,
     said: Given,
+    error: i64,
 ) -> Result<(), ReadError> {
     let (phase, argument, result) = match (kind, outcome(kind.as_bytes())) {
         ("invoke", _) => (Phase::Invoke, said, Given::Nothing),
@@ -128,7 +131,7 @@ fn tell(
     let function = Some(recorder.function(canonical(name))?);
     let (process, key, time, index) = (Some(process), None, None, None);
     let stamps = (NEVER, NEVER);
-    recorder.tell(phase, &Told { line, process, function, key, argument, result, time, index, stamps })
+    recorder.tell(phase, &Told { line, process, function, key, argument, result, error, time, index, stamps })
 }
 
 fn word<'a>(text: &mut Text<'a>) -> Result<&'a str, ReadError> {

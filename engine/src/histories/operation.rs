@@ -2,6 +2,7 @@
 
 use super::Pool;
 use super::columns::{INFO, NEVER, OK};
+use super::conventions::error_code;
 use super::error::ReadError;
 use super::micro_operations;
 use super::pool::{Kind, NIL, TEXT};
@@ -50,6 +51,7 @@ struct Draft<'a> {
     stamps: (Option<i64>, Option<i64>),
     event: Option<Cow<'a, str>>,
     detail: i64,
+    error: &'a str,
     header: bool,
     /// A field that only a header has.
     of_header: Option<&'static str>,
@@ -166,7 +168,12 @@ fn field<'a, S: Syntax>(
             if !habits.strict {
                 recorder.columns.skipped.field(name);
             }
-            skip::<S>(text, pool)?
+            let at = text.at;
+            skip::<S>(text, pool)?;
+            if name == "error" {
+                draft.error = text.part(at, text.at);
+            }
+            false
         }
         _ if habits.strict && !draft.header && !name.starts_with("x-") => {
             draft.of_header = Some(of_header(name).ok_or_else(|| unknown(name, begin))?);
@@ -306,7 +313,8 @@ fn deliver<S: Syntax>(
     let (argument, result) = said::<S>(text, recorder, habits, draft, name, line)?;
     let stamps = (draft.stamps.0.unwrap_or(NEVER), draft.stamps.1.unwrap_or(NEVER));
     let (process, key, index, time) = (draft.process, draft.key, draft.index, draft.time.or(draft.call));
-    let told = Told { line, process, function, key, argument, result, time, index, stamps };
+    let error = error_code(&mut recorder.columns.pool, name, draft.error);
+    let told = Told { line, process, function, key, argument, result, error, time, index, stamps };
     if habits.strict && told.process.is_none() {
         return Err(ReadError::line(line, "the process is missing").fix("say which client it was"));
     }

@@ -37,6 +37,8 @@ pub struct Told {
     pub key: Option<i64>,
     pub argument: Given,
     pub result: Given,
+    /// The code of the error's text, or NIL.  It takes the place of the result unless the outcome is OK.
+    pub error: i64,
     pub time: Option<i64>,
     pub index: Option<i64>,
     pub stamps: (i64, i64),
@@ -200,7 +202,7 @@ impl Recorder {
         }
         let process = told.process.ok_or_else(|| no_process(told.line))?;
         let row = self.push(process, told)?;
-        let result = if outcome == OK { code(told.result) } else { NIL };
+        let result = if outcome == OK { code(told.result) } else { told.error };
         self.columns.outcome[row] = outcome;
         self.columns.result[row] = result;
         self.columns.return_time[row] = if outcome == INFO { NEVER } else { end };
@@ -322,6 +324,7 @@ impl Recorder {
                     return Err(ReadError::line(told.line, what).fix(fix));
                 }
             }
+            _ if outcome != OK => self.columns.result[row] = told.error,
             _ => {}
         }
         Ok(())

@@ -127,13 +127,16 @@ pub fn unreadable(error: ReadError) -> PyErr {
 
 /// A history as a dictionary: per column its bytes, `functions` and `notes` as lists.  Columns are freed as they
 /// are given.
-pub fn give(py: Python<'_>, columns: Columns) -> PyResult<Bound<'_, PyDict>> {
+pub fn give(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'_, PyDict>> {
+    let (error_rows, errors) = columns.take_errors();
     let found = PyDict::new(py);
     let wide = [
         ("process", columns.process),
         ("key", columns.key),
         ("argument", columns.argument),
         ("result", columns.result),
+        ("error_rows", error_rows),
+        ("errors", errors),
         ("invoked", columns.invoked),
         ("returned", columns.returned),
         ("line", columns.line),
