@@ -44,6 +44,8 @@ READS = {
     "import": ("from shop_rules import LIMIT; return LIMIT", "lib/shop_rules.py", "LIMIT = 1", "LIMIT = 22"),
     "open": ("return json.load(open('limit.json'))", "limit.json", "1", "2"),
     "missing": ("try: return int(open('n').read())\n    except OSError: return 1", "n", None, "2"),
+    "exists": ("return 1 + __import__('pathlib').Path('lib/more').exists()", "lib/more", None, ""),
+    "optional": ("try: import more; return 2\n    except ImportError: return 1", "lib/more.py", None, ""),
     "listing": ("return 1 + len(glob.glob('lib/*.extra'))", "lib/one.extra", None, ""),
 }
 """The body of `limit`, the file that it depends on, and that file's content with and without a violation."""
@@ -74,7 +76,7 @@ def prepare(project, kind):
     return name, after
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("kind", READS)
 def test_a_changed_input_is_noticed(kind, project):
     name, after = prepare(project, kind)

@@ -11,12 +11,13 @@ import os
 import site
 import sys
 import sysconfig
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from hashlib import file_digest, sha256
 from importlib.util import source_from_cache
 from pathlib import Path
 from threading import local
+from types import FrameType
 from typing import Any, Final
 
 SHAPE: Final = {"files": {"*": str}, "environment": dict}
@@ -54,6 +55,22 @@ class _Recorder:
             finally:
                 self._thread.is_hashing = False
 
+    def find_spec(self, name: str, path: Sequence[str] | None, _target: object = None) -> None:
+        """As the last finder of `sys.meta_path`: record where a module was looked for in vain."""
+        for folder in (sys.path if path is None else path) if _is_called_by_model() else ():
+            for suffix in (".py", ""):
+                self("open", (os.path.join(folder, name.rpartition(".")[2] + suffix), "r", os.O_RDONLY))
+
+    def watching(self, stat: Callable[..., os.stat_result]) -> Callable[..., os.stat_result]:
+        """Wrap `os.stat`, which raises no audit event, and on which `exists` and its relatives are built."""
+
+        def watched(path: Any, **options: Any) -> os.stat_result:
+            if _is_called_by_model() and not isinstance(path, int) and not os.path.isdir(path):
+                self("open", (path, "r", os.O_RDONLY))
+            return stat(path, **options)
+
+        return watched
+
     def _add(self, name: str) -> None:
         if name.startswith("file:"):  # as SQLite takes it
             name = name.removeprefix("file:").partition("?")[0]
@@ -63,6 +80,17 @@ class _Recorder:
         if str(path) not in self.files and _counts(path):
             self.files[str(path)] = _digest(path)
             self.uses_working_directory |= not os.path.isabs(name)
+
+
+def _is_called_by_model() -> bool:
+    """Whether the nearest caller outside the standard library is not dscheck."""
+    frame: FrameType | None = sys._getframe(2)
+    while (
+        frame
+        and (package := str(frame.f_globals.get("__name__")).partition(".")[0]) in sys.stdlib_module_names
+    ):
+        frame = frame.f_back
+    return frame is not None and package not in ("dscheck", "click", "rich", "__main__")
 
 
 def _counts(path: Path) -> bool:
@@ -95,6 +123,8 @@ def recorded(into: str) -> Iterator[None]:
     """Record what this process reads, and save it for `describe`.  The hook stays until the process ends."""
     recorder = _Recorder()
     sys.addaudithook(recorder)
+    sys.meta_path.append(recorder)
+    os.stat = recorder.watching(os.stat)
     try:
         yield
     finally:
