@@ -12,7 +12,7 @@ from climbing import Ladder
 from dscheck import DscheckError
 from dscheck.testing import conforms, linearizable, sequentially_consistent, serializable
 
-FEW = settings(max_examples=3, derandomize=True, database=None)
+FEW = settings(max_examples=6, derandomize=True, database=None)
 
 
 class Seats:
@@ -29,6 +29,14 @@ class Offline:
     async def get(self) -> int:
         await asyncio.sleep(0)
         raise ConnectionError
+
+
+class Overdrawn:
+    def balance(self) -> int:
+        return 1000
+
+    def withdraw(self, amount: int) -> None:
+        raise ValueError("at least 500")
 
 
 class Numbers:
@@ -52,6 +60,7 @@ class Numbers:
     [
         (Seats, "every call raised, such as book with ProgrammingError"),
         (Offline, "every call raised, such as get with ConnectionError"),
+        (Overdrawn, "every call( of withdraw)? raised"),
         (Numbers, "no two calls overlapped; clients are tasks"),
     ],
 )

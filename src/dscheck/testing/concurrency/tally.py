@@ -19,6 +19,8 @@ class Tally:
         self._calls: Counter[str] = Counter()
         self._raised: Counter[str] = Counter()
         self._last_errors: dict[str, BaseException] = {}
+        self._first_results: dict[str, str] = {}
+        self._results_vary = False
 
     def add(self, operations: Sequence[Operation]) -> None:
         """Count the operations of one schedule, given in the order in which they began."""
@@ -26,6 +28,8 @@ class Tally:
         self._calls.update(one.call[0] for one in operations)
         self._raised.update(one.call[0] for one in operations if one.error is not None)
         self._last_errors |= {one.call[0]: one.error for one in operations if one.error is not None}
+        for one in () if self._results_vary else operations:
+            self._results_vary |= self._first_results.setdefault(repr(one.call), one.told) != one.told
         pairs = combinations(operations, 2)
         self._overlaps += sum(first.ended is None or second.began < first.ended for first, second in pairs)
 
@@ -43,9 +47,13 @@ class Tally:
             name, error = next(iter(self._last_errors.items()))
             remedy = "return an object that works in any thread or task, or set arguments="
             untested = (Doubt(f"every call raised, such as {name} with {error!r}", remedy),)
+        elif self.always_raised and not self._results_vary:
+            name, error = next(iter(self.always_raised.items()))
+            reason = f"every call of {name} raised, such as with {error!r}, and no other result ever changed"
+            untested = (Doubt(reason, "set arguments= so that it can succeed"),)
         elif not self._overlaps:
             remedy = (
-                "clients are tasks, because the test or a method is `async def`, and switch only at `await`"
+                "clients are tasks, as the test or a method is `async def`, and no `await` had to wait"
                 if are_tasks
                 else "threads switch only in the Python code of the object's own package"
             )
