@@ -176,3 +176,9 @@ def test_an_unknown_function_excuses_a_violation_unless_it_is_accepted(tmp_path)
     file = saved(tmp_path, [write, op("truncate"), stale])
     assert verify(file).verdict is Verdict.UNDECIDED
     assert verify(file, allow_vacuous=True).verdict is Verdict.VIOLATED
+
+
+def test_one_id_cannot_collide(tmp_path):
+    one, failed = op("generate", None, 1), op("generate", outcome="fail")
+    assert verify(saved(tmp_path, [one, failed])).verdict is Verdict.UNDECIDED
+    assert verify(saved(tmp_path, [one, failed, op("generate", None, 2)]))

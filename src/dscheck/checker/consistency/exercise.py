@@ -52,6 +52,8 @@ def account_of(
         reason = ""
     elif not parts["ok"]:
         reason = "no operation succeeded"
+    elif datatype == "unique-ids" and parts["ok"] == 1:
+        reason = "only one id was generated"
     elif specification is None or type(specification) is SPECIFICATIONS.get(datatype):
         reason = _why_untested(history, datatype, check, left_out)
     else:
