@@ -25,7 +25,10 @@ _SHARED: Any = random.random.__self__  # type: ignore[attr-defined]
 """The generator behind the functions of `random`."""
 
 CHOOSE = "write choose(...) over the outcomes, such as choose((True, False)), so that all are tried"
-_TICK = "keep the time in a variable, var(0), that an action advances, or write choose(...) for a timeout"
+_TICK = (
+    "keep the time in a variable, var(0), that an action advances, or write choose(...) for a timeout; "
+    "for a timestamp in debug output, use logging"
+)
 
 
 def is_source(value: Any) -> bool:

@@ -54,6 +54,8 @@ def warnings(result: Result) -> Iterator[str]:
             yield f"never happened{within}: {', '.join(result.never_enabled)}"
         if result.python_calls or result.verdict is Verdict.HOLDS:  # else nobody was asked
             yield from (f"{name} says nothing: {why}" for name, why in result.vacuous)
+        if result.verdict is Verdict.HOLDS and not (result.properties or result.request.deadlock):
+            yield "no property was checked: mark one with @always, @sometimes or @eventually"
         if result.unjudged:
             yield f"not judged: {_first(result.unjudged)}; that {_why_unjudged(result)}"
         elif result.undecided_by_depth:
