@@ -28,7 +28,7 @@ from house import ROOT, files
 DOCUMENTS = [ROOT / "README.md", *files(".md", "docs")]
 SLOW = {
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
-    *("record", "record-your-own", "beside-elle", "symbolic"),
+    *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "keep-it-fixed", "traces"),
 }
 
 

@@ -92,6 +92,7 @@ def backups() -> list[bytes]:
     return [path.read_bytes() for path in sorted(Path().glob(".*.bak"))]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "command", slow_except(OPTIONS, BROKEN, "verify client1.jsonl", "stats client1.jsonl")
 )

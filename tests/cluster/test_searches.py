@@ -54,6 +54,7 @@ class Unlucky(Cluster):
         return super().gather(futures)
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     ("model", "asked"),
     [
@@ -69,6 +70,7 @@ def test_models_of_the_catalogue(model: str, asked: dict[str, Any]) -> None:
     assert found(model, cluster=Cluster(3), **asked) == found(model, **asked)
 
 
+@pytest.mark.slow
 @settings(suppress_health_check=SLOW, max_examples=share(200))
 @given(programs(), st.integers(1, 5), st.sets(st.integers(0, 15), max_size=2), st.booleans())
 def test_random_models_that_lose_workers(program: Program, cores: int, times: set[int], walks: bool) -> None:
@@ -125,6 +127,7 @@ class LateStep(Late):
         return before(lambda: self.raised(3)) < 8
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Late, LateState, LateStep])
 def test_levels_of_several_rounds(model: type[Model], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.checker.search.crew.BATCH", 10_000)
@@ -134,6 +137,7 @@ def test_levels_of_several_rounds(model: type[Model], monkeypatch: pytest.Monkey
     assert found(model, depth=9, cluster=Cluster(2)) == alone
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["two_phase_commit", "CommitsOnMajority"])
 def test_a_worker_is_lost_at_each_moment(model: str) -> None:
     alone = found(model)
@@ -145,6 +149,7 @@ def test_a_worker_is_lost_at_each_moment(model: str) -> None:
     assert time > 10
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("what", "told"),
     [(WorkerLost, "lost again and again"), (MemoryError, "its memory"), (KeyboardInterrupt, "interrupted")],

@@ -11,6 +11,7 @@ from histories.disguises import disguise
 CASES = 250
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("right", "wrong"), [("holds", "violated"), ("violated", "holds")])
 @pytest.mark.parametrize("batch", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, 2, 3))])
 def test_disguise_never_gives_the_opposite_verdict(right, wrong, batch, tmp_path):

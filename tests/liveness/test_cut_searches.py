@@ -49,6 +49,7 @@ def expected(model, depth=None):
     return verdict(explored(model, depth), model, declared)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", ENDINGS)
 def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
@@ -75,6 +76,7 @@ def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
         assert explore(model, engine=engine).verdict is not Verdict.HOLDS, seed
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", ENDINGS)
 def test_random_bounds_agree_with_the_oracle(kind, engine):
@@ -102,6 +104,7 @@ def liveness_mutants():
                 yield pytest.param(model_class(name), mutant, id=f"{name}-{mutant.__name__}")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("correct", "mutant"), list(liveness_mutants()))
 def test_no_depth_hides_a_mutant_of_the_catalogue(correct, mutant):
     for depth in range(100):

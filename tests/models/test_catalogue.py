@@ -22,7 +22,7 @@ def called(value: Any) -> str:
     return value.__name__ if isinstance(value, type) else str(value).replace(" ", "-")
 
 
-@pytest.mark.sampled(25)
+@pytest.mark.sampled(26)
 @pytest.mark.parametrize(("model", "count"), PINNED, ids=called)
 def test_counts_are_what_they_were(model: type[Model], count: Count) -> None:
     result = explore(model(**count.params), depth=count.depth)
@@ -32,7 +32,7 @@ def test_counts_are_what_they_were(model: type[Model], count: Count) -> None:
     assert result.never_enabled == () or count != model.pinned[-1], "the largest size shows every action"
 
 
-@pytest.mark.sampled(25)
+@pytest.mark.sampled(26)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=called)
 def test_caught_by_the_property_it_names(mutant: type[Model]) -> None:
     assert mutant.caught is not None

@@ -13,6 +13,7 @@ from recording.histories.make import HERE, INDEX, outcome
 ENTRIES: list[dict[str, Any]] = json.loads(INDEX.read_text("utf-8"))
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("entry", [pytest.param(one, id=one["file"]) for one in ENTRIES])
 def test_the_verdict_is_the_same(entry: dict[str, Any]) -> None:
     found = outcome(verify(read(HERE / entry["file"])))

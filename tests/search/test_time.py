@@ -160,6 +160,7 @@ def test_a_violation_is_reported_if_time_ends_while_its_trace_is_simplified(monk
     assert "the trace is as it was found: there was no time to make it simpler" in result.warnings
 
 
+@pytest.mark.slow
 def test_the_work_for_a_trace_is_linear_in_its_length() -> None:
     def calls(length: int) -> int:
         with cProfile.Profile() as profile:

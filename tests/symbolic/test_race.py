@@ -151,6 +151,7 @@ def test_ctrl_c_between_the_starts_of_the_engines(monkeypatch: pytest.MonkeyPatc
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
 
 
+@pytest.mark.slow
 def test_ctrl_c_twice_while_the_model_loops(monkeypatch: pytest.MonkeyPatch) -> None:
     second = iter([lambda _: signal.raise_signal(signal.SIGINT)])
     monkeypatch.setattr(race, "interrupt", lambda thread: next(second, interrupt)(thread))
@@ -188,6 +189,7 @@ def test_a_verdict_waits_for_no_loop() -> None:
     assert explore(Hasty(), engine="auto").verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_progress_covers_both_engines() -> None:
     reports: list[dict[str, float]] = []
 

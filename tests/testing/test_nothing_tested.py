@@ -54,6 +54,7 @@ class Numbers:
         pass
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("check", [linearizable, sequentially_consistent, serializable])
 @pytest.mark.parametrize(
     ("make", "reason"),
