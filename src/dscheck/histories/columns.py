@@ -19,6 +19,7 @@ from dscheck.histories.faults import Note
 from dscheck.histories.files import pieces
 from dscheck.histories.history import Event, History, MicroOperations
 from dscheck.histories.lazy_values import LazyAtoms
+from dscheck.histories.not_found import with_not_found_reading
 from dscheck.histories.values import Values
 
 Columns = Mapping[str, Any]
@@ -92,9 +93,10 @@ def history_of(
         hints={**(hints or {}), **({"warnings": columns["doubts"]} if columns["doubts"] else {})},
     )
     fields, lines, unread = columns.get("skipped", ((), 0, 0))  # a restored piece has none
+    history = with_not_found_reading(history, _wide(columns["error_rows"]), _wide(columns["errors"]))
     remedy = "use history.edn, or keep only the lines of operations, without their prefix"
     left_out = [
-        unused("field", fields),
+        unused("field", (name for name in fields if name != "error" or not history.other_readings)),
         omitted(lines - unread, "line", "of other loggers"),
         omitted(unread, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
     ]

@@ -18,6 +18,7 @@ from dscheck.histories.faults import marked_faults, nemesis_faults
 from dscheck.histories.files import PIECE, streamed
 from dscheck.histories.formats.draining import without_drains
 from dscheck.histories.history import History
+from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, only_file, streaming_format
 from dscheck.histories.size_limits import size_limits
 
@@ -94,8 +95,10 @@ class DealtHistory:
             streamed(only_file(source), folder / "beginning") as (beginning, self._text),
         ):
             module = streaming_format(beginning, format, options)
-            self.sample: History = module.read(beginning, self._parse, **options)
-            """A few operations of each kind: what is recognised in them would be in the whole."""
+            sample = module.read(beginning, self._parse, **options)
+        account = without_not_found(sample.account)  # each piece checks its own
+        self.sample: History = replace(sample, account=account, other_readings=None)
+        """A few operations of each kind: what is recognised in them would be in the whole."""
         self.legend = Legend(beginning.name, module.NAME, self.sample.hints, self._conventions, self._tables)
         self.too_large: list[int] = []
         """A line of each key of which `pieces` has left out the end, or all."""

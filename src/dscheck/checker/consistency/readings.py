@@ -33,11 +33,12 @@ def without_cleared_doubts(
             return account, judgements
     except DscheckError:  # that reading does not fit the data type
         return account, judgements
-    cleared = [replace(one, account=_cleared(one.account, readings.omissions)) for one in judgements]
-    return _cleared(account, readings.omissions), cleared
+    cleared = [replace(one, account=with_harmless(one.account, readings.omissions)) for one in judgements]
+    return with_harmless(account, readings.omissions), cleared
 
 
-def _cleared(account: Account, omissions: Container[Omission]) -> Account:
+def with_harmless(account: Account, omissions: Container[Omission]) -> Account:
+    """Return the account in which these omissions hide no violation."""
     left_out = (
         replace(one, may_hide_violation=False) if one in omissions else one for one in account.left_out
     )

@@ -11,6 +11,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.events import BEGIN, END, INVOKE, log_entries
 from dscheck.histories.faults import stop_of
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
+from dscheck.histories.not_found import ERROR, not_found_rows
 from dscheck.histories.values import NIL
 
 WITHOUT_ARGUMENT: Final = ("read", "dequeue", "pop", "peek", "get")
@@ -31,12 +32,14 @@ def operations(history: History, encode: Encode, word: Encode) -> Iterator[Field
     `word` is for types, functions and kinds.  Raises HistoryError for what they cannot say.
     """
     _check(history)
-    index = 0
+    index, not_found = 0, not_found_rows(history)
     for phase, row, time in log_entries(history):
         if phase in (BEGIN, END):
             told = _nemesis(history.events[row], phase, encode, word)
         else:
             told = [_operation(history, row, phase, encode, word)]
+            if phase != INVOKE and row in not_found:
+                told[0]["error"] = word(ERROR)
         for fields in told:
             if time is not None:
                 fields["time"] = str(time)

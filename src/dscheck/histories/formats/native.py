@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -28,6 +29,7 @@ from dscheck.histories.formats.native_writing import HINTS, write
 from dscheck.histories.history import History
 from dscheck.histories.lazy_values import BOOL, BYTES
 from dscheck.histories.merging import merged
+from dscheck.histories.not_found import in_both_readings
 from dscheck.histories.values import ATOM, COMPOUND, NIL
 
 NAME: Final = "jsonl"
@@ -113,7 +115,8 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
     headers = [header(path) for path in paths]
     clocks = {fields.get("clock") for fields in headers}
     one_clock = order == "time" or (len(clocks) == 1 and None not in clocks)
-    history = merged([read(path, order=order, truncated=truncated) for path in paths], one_clock=one_clock)
+    parts = [read(path, order=order, truncated=truncated) for path in paths]
+    history = in_both_readings(partial(merged, one_clock=one_clock), parts)
     if any(fields.get("truncated") or fields.get("incomplete") for fields in headers):
         why = "a recorder was killed, or goes on: what it had not written others may have seen"
         history.hints["partial"] = True

@@ -14,6 +14,7 @@ from dscheck.histories.building import positions
 from dscheck.histories.events import BEGIN, END, INVOKE, log_entries
 from dscheck.histories.formats.encoding import json_text, to_json
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
+from dscheck.histories.not_found import ERROR, not_found_rows, without_not_found
 from dscheck.histories.values import NIL
 
 VERSION: Final = HISTORY.version
@@ -37,8 +38,9 @@ def _header(history: History) -> dict[str, Any]:
         header["ordered_in_time"] = False
     header |= {name: history.hints[name] for name in HINTS if name in history.hints}
     others = {name: value for name, value in history.hints.items() if name not in (*HINTS, _PASSING)}
-    if history.account.doubts or history.account.allow_vacuous:  # a conversion must not change the verdict
-        others["account"] = replace(history.account, guesses=()).to_json()
+    account = without_not_found(history.account)  # those reads keep their error instead
+    if account.doubts or account.allow_vacuous:  # a conversion must not change the verdict
+        others["account"] = replace(account, guesses=()).to_json()
     if others:
         header["hints"] = others
     return header
@@ -55,7 +57,7 @@ def _is_told_by_times(history: History) -> bool:
 def _whole(history: History) -> Iterable[dict[str, Any]]:
     assert history.invoke_time is not None
     assert history.return_time is not None
-    say = _encoder(history)
+    say, not_found = _encoder(history), not_found_rows(history)
     for row in range(len(history)):
         line = {"process": say(history.process[row]), "f": history.functions[history.function[row]]}
         line |= _asked(history, row, say)
@@ -66,11 +68,13 @@ def _whole(history: History) -> Iterable[dict[str, Any]]:
             line["return"] = int(history.return_time[row])
         if history.outcome[row] not in (OK, INFO):
             line["type"] = OUTCOMES[history.outcome[row]]
+        if row in not_found:
+            line["error"] = ERROR
         yield line | _stamps(history, row)
 
 
 def _events(history: History) -> Iterable[dict[str, Any]]:
-    say = _encoder(history)
+    say, not_found = _encoder(history), not_found_rows(history)
     for phase, row, time in log_entries(history):
         if phase in (BEGIN, END):
             yield _note(phase, history.events[row])
@@ -83,6 +87,8 @@ def _events(history: History) -> Iterable[dict[str, Any]]:
             line["txn"] = _micro(history, row, say)
         elif history.result[row] != NIL:
             line["result"] = say(history.result[row])
+        elif row in not_found:
+            line["error"] = ERROR
         if time is not None:
             line["time"] = time
         yield line

@@ -18,6 +18,7 @@ from dscheck.checker.consistency.linearizability.check import check, forget
 from dscheck.checker.consistency.linearizability.near_linear.datatype import quote
 from dscheck.checker.consistency.linearizability.positions import in_order_of
 from dscheck.checker.consistency.pieces.plan import Plan
+from dscheck.checker.consistency.readings import with_harmless
 from dscheck.checker.verdict import Verdict
 from dscheck.histories.dealing import Piece
 from dscheck.histories.history import History
@@ -57,6 +58,10 @@ def judge_piece(task: Task) -> Finding:
         [strictly] = check(_without_ties(history, back_to_back), plan.specification, limits=clock.left())
         judged = undecided_if_holds(judged, _TIES) if strictly.verdict is Verdict.VIOLATED else strictly
     again = partial(check, specification=plan.specification, limits=clock.left())
+    if judged.verdict is Verdict.HOLDS and (readings := history.other_readings):
+        others = (again(renamed(other, plan.names))[0] for other in readings.histories)
+        if all(other.verdict is Verdict.HOLDS for other in others):
+            judged = replace(judged, account=with_harmless(judged.account, readings.omissions))
     account = account_of(history, plan.specification.name, plan.specification, again)
     forget(plan.specification)
     if piece.continues:

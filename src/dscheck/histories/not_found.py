@@ -1,0 +1,107 @@
+"""Reads that are recorded as failed, with an error which says that nothing was found.
+
+Many clients report a missing key as an error.  Such a read may be the only trace of a lost write, so the
+history must also hold with it as a read of nothing: see `History.other_readings`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.checker.account import Account
+from dscheck.histories.accounting import omitted, with_account
+from dscheck.histories.history import NEVER, OK, History, OtherReadings
+from dscheck.histories.values import Codes
+
+READS: Final = {
+    *("read", "get", "load", "dequeue", "pop", "peek", "poll", "pop_front", "pop_back", "receive", "consume"),
+    *("members", "elements", "shift", "peek_front", "peek_back"),
+}
+"""Functions that return nil if they find nothing."""
+READ_SYNONYMS: Final = {"fetch", "lookup", "find", "take", "deq", "popleft", "get_nowait"}
+"""Other names that clients have for them."""
+ERROR: Final = "not-found"
+"""The error that writers give to such a read."""
+_MISSING: Final = re.compile(
+    r"not.?found|no.?such|not.?exist|n't.exist|no.?(rows|key|node|data|value|entry)|key.?error|enoent"
+    r"|miss(?!ion)|absent|empty|unknown.key|(?<!\w )\bnil\b(?! pointer)|^(404|410|5|02000)$"
+    r"|(status|code|http)\W{1,3}404\b"
+)
+_OF_SERVERS: Final = re.compile(
+    r"no.?such.?host|no.?nodes?.?(was.|were.)?available|empty.(reply|response)"
+    r"|(host|leader|replica|route|session|shard|region|server|peer).?(was.|is.)?not.?found"
+)
+_REASON: Final = "the error may mean that nothing was found"
+_REMEDY: Final = "if it does, record the read as ok with the value nil; if not, remove the error"
+
+
+def says_not_found(error: str) -> bool:
+    """Whether a lower-case error message or code may mean that there is no value."""
+    return bool(_MISSING.search(error)) and not _OF_SERVERS.search(error)
+
+
+def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors: Codes) -> History:
+    """Add the reading in which the reads with such an error found nothing.
+
+    Args:
+        rows: the operations that are not ok and have an error.
+        errors: the source text of each error, as a code of `history.values`.
+    """
+    if not len(rows):
+        return history
+    is_read = history.calls(*READS, *READ_SYNONYMS)[rows]
+    texts = {code: str(history.values.value(code)) for code in set(errors[is_read].tolist())}
+    words = {code: text.strip('\t ":').lower() for code, text in texts.items()}
+    missing = [code for code, word in words.items() if word != "nil" and says_not_found(word)]
+    rows = rows[is_read & np.isin(errors, missing)]
+    if not len(rows):
+        return history
+    omission = omitted(len(rows), "failed read", _REASON, remedy=_REMEDY, may_hide=True)
+    readings = OtherReadings((omission,), (_with_successful(history, rows),))
+    return with_account(replace(history, other_readings=readings), left_out=[omission], warn=False)
+
+
+def not_found_rows(history: History) -> set[int]:
+    """Return the rows that `with_not_found_reading` has marked."""
+    readings = history.other_readings
+    if readings is None or readings.omissions[0].reason != _REASON:
+        return set()
+    return set(np.flatnonzero(readings.histories[0].outcome != history.outcome).tolist())
+
+
+def without_not_found(account: Account) -> Account:
+    """Return the account without the omission of such reads."""
+    return replace(account, left_out=tuple(one for one in account.left_out if one.reason != _REASON))
+
+
+def in_both_readings(make: Callable[[Sequence[History]], History], parts: Sequence[History]) -> History:
+    """Make a history of parts, and its other reading of theirs."""
+    whole = make(parts)
+    omissions = tuple(one for part in parts if part.other_readings for one in part.other_readings.omissions)
+    if not omissions:
+        return whole
+    other = make([part.other_readings.histories[0] if part.other_readings else part for part in parts])
+    return replace(whole, other_readings=OtherReadings(omissions, (other,)))
+
+
+def _with_successful(history: History, rows: npt.NDArray[np.int64]) -> History:
+    """Make the rows ok; those without a recorded return end after all other operations."""
+    outcome, returned = history.outcome.copy(), history.returned.copy()
+    outcome[rows] = OK
+    pending = rows[returned[rows] == NEVER]
+    returned[pending] = _last(history.invoked, returned) + 1 + np.arange(len(pending))
+    times = history.return_time
+    if times is not None and history.invoke_time is not None:
+        times = times.copy()
+        times[pending] = _last(history.invoke_time, times)
+    return replace(history, outcome=outcome, returned=returned, return_time=times, account=Account())
+
+
+def _last(invoked: npt.NDArray[np.int64], returned: npt.NDArray[np.int64]) -> int:
+    return int(returned[returned != NEVER].max(initial=invoked.max()))
