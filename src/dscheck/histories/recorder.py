@@ -74,7 +74,8 @@ class Recorder:
     def watch(self, target: Any, *, process: Any = None) -> Any:
         """Stands before an object for clients to use: what they call, and what that gives, is recorded.
 
-        The argument named `key` says which object inside a call is about.
+        The argument named `key` says which object inside a call is about.  A read (`get`, `pop`, ...) that
+        raises a LookupError or `queue.Empty` has found nothing.
         """
         return Watched(target, partial(self.call, process=process))
 

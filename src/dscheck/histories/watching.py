@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable
+from asyncio import QueueEmpty
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from functools import wraps
+from queue import Empty
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.histories.log_file import in_json
+from dscheck.histories.not_found import READ_SYNONYMS, READS
 
 if TYPE_CHECKING:
     from dscheck.histories.recorder import Call
 
 _KEY: Final = "key"
 """The parameter that says which object a call is about."""
+_READS: Final = READS | READ_SYNONYMS
 
 
 class Watched:
@@ -38,15 +43,10 @@ class Watched:
         setattr(self._target, name, value)
 
     def __getitem__(self, key: Any) -> Any:
-        with self._call("get", key=_holdable(key)) as call:
-            try:
-                result = self._target[key]
-            except LookupError as error:  # an answer: there is none
-                missing = error
-            else:
-                call.tell(result)
-                return result
-        raise missing
+        with _reading(self._call("get", key=_holdable(key))) as call:
+            result = self._target[key]
+            call.tell(result)
+            return result
 
     def __setitem__(self, key: Any, value: Any) -> None:
         with self._call("put", _holdable(value), key=_holdable(key)):
@@ -73,13 +73,14 @@ def recorded(function: Callable[..., Any], call: Callable[..., Call]) -> Callabl
     """The function, but that its calls are recorded under its name; where it is awaited, until it is done."""
     name = function.__name__
     asked = asked_of(function)
+    begin = (lambda *args, key: _reading(call(*args, key=key))) if name in _READS else call
 
     if inspect.iscoroutinefunction(function):
 
         @wraps(function)
         async def wait(*args: Any, **options: Any) -> Any:
             argument, key = map(_holdable, asked(args, options))
-            with call(name, argument, key=key) as told:
+            with begin(name, argument, key=key) as told:
                 result = await function(*args, **options)
                 told.tell(result)
                 return result
@@ -89,12 +90,25 @@ def recorded(function: Callable[..., Any], call: Callable[..., Call]) -> Callabl
     @wraps(function)
     def run(*args: Any, **options: Any) -> Any:
         argument, key = map(_holdable, asked(args, options))
-        with call(name, argument, key=key) as told:
+        with begin(name, argument, key=key) as told:
             result = function(*args, **options)
             told.tell(result)
             return result
 
     return run
+
+
+@contextmanager
+def _reading(call: Call) -> Iterator[Call]:
+    """Record a read; if it raises a LookupError or finds a queue empty, its result is None."""
+    with call:
+        try:
+            yield call
+        except (LookupError, Empty, QueueEmpty) as error:
+            missing = error
+        else:
+            return
+    raise missing
 
 
 def asked_of(function: Callable[..., Any]) -> Callable[[Iterable[Any], dict[str, Any]], tuple[Any, Any]]:
