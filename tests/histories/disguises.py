@@ -116,12 +116,25 @@ STATUSES = [  # headers; the words for ok, missing, timeout, rejected
     (["status", "rc", "exit_code", "failed"], [0, 0, 1, 1]),
     (["error", "err", "exception", "last_error"], [None, "key not found", "i/o timeout", "write conflict"]),
     (["error", "msg"], [None, None, "context deadline exceeded", "transaction aborted"]),
+    (["errno"], [0, 2, 110, 16]),
+    (["rc", "return_code"], [0, 0, -1, -2]),
+    (["acked", "applied"], ["yes", "yes", "no", "no"]),
+    (["status"], ["STORED", "NOT_FOUND", "TIMEOUT", "FAILURE"]),
 ]
+DETAILS = [  # of a status that only says "failed"
+    (["error", "message", "reason"], [None, "key not found", "timeout waiting for ack", "write conflict"]),
+    (["http_code"], [200, 404, 504, 409]),
+    (["errno"], [0, 2, 110, 16]),
+]
+ENDINGS = ("ok", "missing", "timeout", "rejected")
 IRRELEVANT = {
     "node": [0, 1],
     "cached": [True, False],
     "region": ["eu", "us", "ap"],
     "bytes": [200, 204, 404, 512, 1024],
+    "size": [200, 404, 500],
+    "retcode": [0],
+    "errored": [0],
     "cpu": [0.25, 0.5, 1.0],
     "level": ["INFO", "DEBUG"],
     "attempt": [1, 2],
@@ -136,11 +149,13 @@ IRRELEVANT = {
 def rows_of(calls, random):
     """Return the calls as rows of a table, one after the other in time."""
     names = {role: random.choice(options) for role, options in HEADERS.items()}
-    headers, words = random.choice(STATUSES)
-    status, words = (
-        random.choice(headers),
-        dict(zip(("ok", "missing", "timeout", "rejected"), words, strict=True)),
-    )
+    statuses = [random.choice(STATUSES)]
+    if random.random() < 0.2:
+        statuses = [
+            (["status"], ["ok", *[random.choice(["failed", "fail", "error"])] * 3]),
+            random.choice(DETAILS),
+        ]
+    statuses = {random.choice(headers): dict(zip(ENDINGS, words, strict=True)) for headers, words in statuses}
     extra = random.sample(sorted(IRRELEVANT), random.randrange(3))
     as_float, since = random.random() < 0.1, random.choice([100, 1_700_000_000_000])
     rows = []
@@ -153,7 +168,7 @@ def rows_of(calls, random):
         row |= {argument_name: call.argument, result_name: result}
         row |= {argument_name: call.argument} if call.argument is not None else {}
         row |= dict(zip(names["times"], (since + 10 * at, since + 10 * at + 5), strict=True))
-        row[status] = words[call.ending]
+        row |= {header: words[call.ending] for header, words in statuses.items()}
         rows.append(row | {name: random.choice(IRRELEVANT[name] or [at]) for name in extra})
     order = random.sample(list(rows[0]), len(rows[0]))
     return [{name: row[name] for name in order} for row in rows]
@@ -211,8 +226,10 @@ def as_spans(path, calls, random):
 
 
 def as_jepsen(path, calls, random):
-    """With `[key value]` pairs, in EDN, JSON or a log."""
+    """With `[key value]` pairs, in EDN, JSON or a log; a read of nothing may be an error."""
     types, events = {"ok": "ok", "missing": "ok", "timeout": "info", "rejected": "fail"}, []
+    types["missing"] = random.choice(["ok", "fail", "fail", "info"])
+    missing = random.choice(["not-found", ["key-does-not-exist", "no such key"]])
     by_process = {}
     for at, call in enumerate(calls):
         by_process.setdefault(call.transaction or at, []).append(call)
@@ -227,18 +244,23 @@ def as_jepsen(path, calls, random):
             ]
         elif call.key is not None:
             values = [[call.key, value] for value in values]
-        events += [
-            (process, kind, function, v)
-            for kind, v in zip(("invoke", types[call.ending]), values, strict=True)
-        ]
+        errors = {"missing": missing, "timeout": "timeout"}
+        events += [(process, "invoke", function, values[0], None)]
+        events += [(process, types[call.ending], function, values[1], errors.get(call.ending))]
 
     def edn(value):
         return json.dumps(value).replace("null", "nil").replace('"r"', ":r").replace('"w"', ":w")
 
     forms = [
-        lambda p, t, f, v: f'{{:process {p}, :type :{t}, :f :{f}, :value {edn(v)}, :node "n{p % 2}"}}',
-        lambda p, t, f, v: f"INFO [worker {p}] jepsen.util: {p}\t:{t}\t:{f}\t{edn(v)}",
-        lambda p, t, f, v: json.dumps({"type": t, "f": f, "value": v, "process": p, "op-index": 0}),
+        lambda p, t, f, v, e: (
+            f"{{:process {p}, :type :{t}, :f :{f}, :value {edn(v)}, :error {edn(e)}, :node 1}}"
+        ),
+        lambda p, t, f, v, e: (
+            f"INFO [worker {p}] jepsen.util: {p}\t:{t}\t:{f}\t{edn(v)}\t{edn(e) if e else ''}"
+        ),
+        lambda p, t, f, v, e: json.dumps(
+            {"type": t, "f": f, "value": v, "process": p, "error": e, "op-index": 0}
+        ),
     ]
     form = random.choice(forms)
     path.write_text("".join(form(*event) + "\n" for event in events))

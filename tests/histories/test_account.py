@@ -58,7 +58,7 @@ def test_unrelated_column_of_bits_is_listed_and_not_used(saved):
         ("status", ["put,a,1,200", "delete,a,,404"], "violated"),
         ("status", ["get,a,-,200", "put,a,1,200", "get,a,1,200"], "holds"),
         ("found", ["put,a,1,", "get,b,0,false", "get,a,1,true"], "undecided"),
-        ("sqlstate", ["put,a,1,00000", "put,a,2,40001", "get,a,1,00000"], "undecided"),
+        ("sqlstate", ["put,a,1,00000", "put,a,2,40001", "get,a,1,00000"], "holds"),
     ],
 )
 def test_ambiguous_status_holds_only_under_every_reading(column, rows, expected, saved):

@@ -1,12 +1,15 @@
 """However a history is logged, a violated one never holds and a good one is never violated."""
 
+import re
 from collections import Counter
+from contextlib import suppress
 from random import Random
 
 import pytest
 
 from dscheck import DscheckError, verify
-from histories.disguises import disguise
+from dscheck.histories.reading import read
+from histories.disguises import IRRELEVANT, disguise
 
 CASES = 250
 
@@ -26,3 +29,30 @@ def test_disguise_never_gives_the_opposite_verdict(right, wrong, batch, tmp_path
         assert verdict != wrong, f"seed {seed}: {path.read_bytes()[:3000]}"
         verdicts[verdict] += 1
     assert verdicts[right] > CASES // 4, verdicts
+
+
+def advice_and_refusal(path, columns):
+    """Return what the reader says about a file, and its error if it refuses the file."""
+    try:
+        return " ".join(one.remedy for one in read(path, **columns).account.left_out), ""
+    except DscheckError as error:
+        return str(error), str(error)
+
+
+@pytest.mark.parametrize("is_good", [True, False])
+def test_advised_columns_are_accepted(is_good, tmp_path):
+    followed = 0
+    for seed in range(CASES):
+        path = tmp_path / str(seed)
+        model = disguise(path, Random(seed), is_good=is_good)
+        advice, _ = advice_and_refusal(path, {})
+        for role, header in set(re.findall(r"columns[ =]\"?(\w+)=(\w[\w.-]*)(?![\w.-]*,\w)", advice)):
+            _, refusal = advice_and_refusal(path, {"columns": {role: header}})
+            context = f"seed {seed}, {role}={header}: {refusal}"
+            assert not re.search(f"{header}: |'{header}'|two outcomes", refusal), context
+            followed += 1
+            if role == "outcome" and not refusal and header not in IRRELEVANT:
+                with suppress(DscheckError):
+                    verdict = verify(read(path, columns={role: header}), model=model).verdict
+                    assert str(verdict) != ("violated" if is_good else "holds"), context
+    assert followed > 20

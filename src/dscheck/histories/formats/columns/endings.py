@@ -7,7 +7,7 @@ readings.  "Holds" needs the other readings to hold as well: see `History.other_
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
@@ -17,15 +17,14 @@ from dscheck.histories.accounting import omitted
 from dscheck.histories.formats.columns.statuses import Status
 from dscheck.histories.formats.columns.table import FINDING
 from dscheck.histories.history import FAIL, INFO, OK
+from dscheck.histories.not_found import READS
 
-_NOTHING_FOUND: Final[Mapping[str, Any]] = {
-    **{name: None for name in FINDING if not name.startswith("try")},
-    "delete": False,
-}
+_NOTHING_FOUND: Final[Mapping[str, Any]] = {**dict.fromkeys(READS), "delete": False}
 """The result of each function that can find nothing."""
 _PURE: Final = {"read", "get", "load", "peek", "members", "elements"}
 _CERTAIN: Final = {Status.OK: OK, Status.FAILED: FAIL, Status.UNKNOWN: INFO}
 _SPECIFIC: Final = {Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND, Status.REJECTED, Status.FAILED}
+_UNSUCCESSFUL: Final = {Status.FAILED, Status.UNKNOWN, Status.REJECTED, Status.NEGATIVE}
 _REMEDY: Final = "write ok, fail or info as the outcome, and null for a read that found nothing"
 
 
@@ -48,13 +47,30 @@ class Ending(NamedTuple):
     """The result that the status implies, in place of the cell's."""
 
 
+class Suspicion(NamedTuple):
+    """An unused column that may be the outcome, and the status that it would give to a row."""
+
+    header: str
+    status: Status
+    is_readable: bool = True
+    """Whether `--columns` can make it the outcome."""
+
+    @property
+    def remedy(self) -> str:
+        """How to settle what the column is."""
+        use = f"use --columns outcome={self.header}" if self.is_readable else "write ok, fail or info in it"
+        return f"{use}, or --columns outcome= if it is about something else"
+
+
 @dataclass(slots=True)
 class Endings:
     """The outcomes of the rows of a table under one reading."""
 
     statuses: Sequence[Status | None]
-    suspected: Mapping[int, tuple[str, Status]]
-    """By row: an unused column that may be the outcome, and the status that it would give."""
+    suspected: Mapping[int, Suspicion]
+    """By row."""
+    explain: Callable[[int], Status | None]
+    """Whether other cells of a row say that it timed out (UNKNOWN), or that nothing was found."""
     reading: Reading = Reading.CAUTIOUS
     _ambiguous: Counter[tuple[str, str]] = field(default_factory=Counter)
     """Operations by reason and remedy."""
@@ -63,15 +79,22 @@ class Endings:
         """Return how the operation of a row ended; `status` is used if its own does not report a problem."""
         own = self.statuses[row]
         status = own if status is None or (status is Status.OK and own) or own is Status.UNKNOWN else status
-        header, other = self.suspected.get(row, ("", None))
-        if other and (status in (None, Status.OK) or (status is Status.UNKNOWN and other in _SPECIFIC)):
-            remedy = f"use --columns outcome={header}, or --columns outcome= if it is about something else"
-            if self._is_unknown(f"column {header} may be the outcome", remedy):
+        other = self.suspected.get(row)
+        if other and (
+            status in (None, Status.OK) or (status is Status.UNKNOWN and other.status in _SPECIFIC)
+        ):
+            if self._is_unknown(f"column {other.header} may be the outcome", other.remedy):
                 return Ending(INFO)
-            status = other if self.reading is Reading.LITERAL else status
+            status = other.status if self.reading is Reading.LITERAL else status
+        elif status in _UNSUCCESSFUL and (reason := self.explain(row)):
+            status = reason if reason is Status.UNKNOWN or function in _NOTHING_FOUND else status
         if status is None or status in _CERTAIN:
             return Ending(status and _CERTAIN[status])
         return self._of_ambiguous(status, function)
+
+    def under(self, reading: Reading) -> Endings:
+        """Return the outcomes of the same rows under another reading."""
+        return Endings(self.statuses, self.suspected, self.explain, reading)
 
     def lacks_result(self, function: str) -> bool:
         """Whether a successful read without a result counts as unknown; otherwise it found nothing."""

@@ -19,6 +19,7 @@ from dscheck.checker.amounts import listed
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty, moment
 from dscheck.histories.formats.columns.mapping import words_in
+from dscheck.histories.formats.columns.outcome_columns import is_measure, names_outcome
 from dscheck.histories.formats.columns.statuses import BINARY, known_status, word_of
 from dscheck.histories.formats.columns.table import FINDING, GIVING, READING, Table
 from dscheck.histories.history import History
@@ -39,6 +40,11 @@ _KEYS: Final = _SCOPES | {
     *("row", "record", "entity", "obj", "object", "reg", "register", "var", "cell", "slot", "address"),
     *("addr", "location", "loc", "lock", "file", "sku", "partition", "counter", "set", "list", "target"),
 }
+_NO_KEYS: Final = {
+    *("node", "host", "hostname", "server", "replica", "peer", "leader", "coordinator", "pod", "instance"),
+    *("region", "zone", "dc", "rack", "ip", "level", "cached", "health", "note", "comment", "tls", "term"),
+}
+"""Headers that say where or how an operation ran."""
 _RESULTS: Final = {
     *("result", "results", "res", "value", "values", "val", "body", "payload", "data", "content", "reply"),
     *("response", "resp", "answer", "got", "read", "seen", "observed", "found", "returned", "out", "output"),
@@ -175,6 +181,8 @@ def _may_be_key(table: Table, names: set[str], cells: Sequence[Any]) -> bool:
         return bool(names & _SCOPES) and len(pairs) > len({key for key, _ in pairs})
     if names & _KEYS and names <= _KEYS | {"id", "no", "number"}:
         return True
+    if not names & _KEYS and (names & _NO_KEYS or is_measure(names) or names_outcome(names)):
+        return False
     written = {pair for pair in _values(table, "argument", texts, of_reads=False) if pair[1]}
     values = {value for value, _ in written}
     seen = {pair for pair in _values(table, "result", texts, of_reads=True) if pair[0] in values}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from http import HTTPStatus
 from typing import Any, Final
@@ -11,9 +11,12 @@ from typing import Any, Final
 from dscheck.checker.account import Guess
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import error_status, is_empty, status
+from dscheck.histories.formats.columns.codes import ZEROS, are_codes, code_status, names_codes
+from dscheck.histories.formats.columns.endings import Suspicion
 from dscheck.histories.formats.columns.mapping import assign, words_in
 from dscheck.histories.formats.columns.statuses import BINARY, Status, known_status, word_of
 from dscheck.histories.formats.columns.table import FINDING, Table
+from dscheck.histories.not_found import says_not_found
 
 _POSITIVE: Final = {
     *("ok", "okay", "success", "successful", "succeeded", "ack", "acked", "acknowledged", "committed"),
@@ -32,13 +35,44 @@ _QUALIFIED: Final = {
     *("sql", "txn", "tx", "op", "request", "is", "was", "sc", "db"),
 }
 """Words that suggest an outcome only if the header has no others: `exit_code`, but not `zip_code`."""
+_MEASURES: Final = {
+    *("bytes", "size", "length", "len", "latency", "duration", "elapsed", "rtt", "ttl", "ms", "us", "ns"),
+    *(
+        "seconds",
+        "port",
+        "attempt",
+        "attempts",
+        "retry",
+        "retries",
+        "zip",
+        "cpu",
+        "memory",
+        "price",
+        "amount",
+    ),
+}
 _TROUBLE: Final = re.compile(
     r"time.?out|timed.?out|deadline|refused|unavailable|exception|error|\bfail(ed|ure)?\b|abort|reject"
-    r"|conflict|roll.{0,3}back|reset by|broken pipe"
+    r"|conflict|roll.{0,3}back|reset by|broken pipe|could ?n.t|cannot|unable to|unreachable"
 )
 _HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}
 _READS: Final = FINDING | {""}
 """The row of a return need not repeat the function."""
+
+
+def is_measure(names: set[str]) -> bool:
+    """Whether the words of a header name a quantity, whose 404 is no status: `bytes`, not `retry_status`."""
+    return bool(names & _MEASURES) and not names & {*_NEUTRAL, "result", "ok", "success", "error", "failed"}
+
+
+def names_outcome(names: set[str]) -> bool:
+    """Whether the words of a header suggest an outcome."""
+    return bool(names & (_POSITIVE | _NEGATIVE | _NEUTRAL) or (names and names <= _QUALIFIED))
+
+
+def names_timeout(names: set[str]) -> bool:
+    """Whether the words of a header say that true means a timeout."""
+    return bool(names & {"timeout", "timedout", "timed"})
 
 
 def with_outcome_column(table: Table) -> Table:
@@ -47,11 +81,14 @@ def with_outcome_column(table: Table) -> Table:
         return table
     for at, header in enumerate(table.roles.headers):
         names = words_in(header)
-        if at in table.roles.columns.values() or not names or names - _POSITIVE - _NEUTRAL - _QUALIFIED:
+        others = names - _POSITIVE - _NEUTRAL - _QUALIFIED - {"errno"}
+        if at in table.roles.columns.values() or not names or others:
             continue
         words = _distinct(table.columns[at])
         is_clear = words - BINARY.keys() or names & _POSITIVE
-        if is_clear and all(found := set(map(known_status, words))) and Status.OK in found:
+        has_words = is_clear and all(found := set(map(known_status, words))) and Status.OK in found
+        is_coded = "00000" in words or (names_codes(names) and "0" in words)
+        if has_words or (is_coded and _has_codes(table, names, table.columns[at])):
             roles = assign(table.roles.headers, {**table.roles.told, "outcome": header.strip()})
             return replace(table, roles=roles)
     return table
@@ -59,13 +96,11 @@ def with_outcome_column(table: Table) -> Table:
 
 def statuses(table: Table) -> tuple[list[Status | None], list[Guess]]:
     """Return the status of each row by its outcome and its errors, and how the words were mapped."""
-    found: list[Status | None] = table.each("outcome", status) or [None] * len(table.lines)
+    found: list[Status | None] = [None] * len(table.lines)
     guesses = []
     if (cells := table.cells("outcome")) is not None:
-        header = table.roles.header("outcome")
-        if _is_inverted(table, header, cells):
-            swapped = {Status.OK: Status.NEGATIVE, Status.NEGATIVE: Status.OK}
-            found = [one and swapped[one] for one in found]
+        read = _reader(table, table.roles.header("outcome"), cells, is_named="outcome" in table.named)
+        found, header = table.each("outcome", read), table.roles.header("outcome")
         meanings = {word_of(cell): one for cell, one in dict(zip(cells, found, strict=True)).items() if one}
         guesses = [
             Guess(f"{header} {word}", one.value)
@@ -78,18 +113,71 @@ def statuses(table: Table) -> tuple[list[Status | None], list[Guess]]:
     return found, guesses
 
 
-def suspected_rows(table: Table, unused: Sequence[int]) -> dict[int, tuple[str, Status]]:
-    """Return the rows that an unused column may mark as unsuccessful, with its header and their status."""
-    found: dict[int, tuple[str, Status]] = {}
+def suspected_rows(table: Table, unused: Sequence[int]) -> dict[int, Suspicion]:
+    """Return the rows that an unused column may mark as unsuccessful."""
+    found: dict[int, Suspicion] = {}
     for at in () if "outcome" in table.named else unused:
         header, cells = table.roles.headers[at].strip(), table.columns[at]
+        if is_measure(words_in(header)):
+            continue
         if words_in(header) & _PRESENT:
-            found |= dict.fromkeys(_placeholders(table, cells), (header, Status.PERHAPS_NOT_FOUND))
+            found |= dict.fromkeys(_placeholders(table, cells), Suspicion(header, Status.PERHAPS_NOT_FOUND))
         meanings = dict(_unsuccessful_words(table, header, cells))
+        is_readable = bool(meanings) and _is_readable(table, header, cells)
         for row, cell in enumerate(cells if meanings else ()):
             if meaning := meanings.get(word_of(cell)):
-                found.setdefault(row, (header, meaning))
+                found.setdefault(row, Suspicion(header, meaning, is_readable))
     return found
+
+
+def _reader(
+    table: Table, header: str, cells: Sequence[Any], *, is_named: bool
+) -> Callable[[Any], Status | None]:
+    """Return the function that reads a cell of this outcome column; it raises ValueError for unknown words.
+
+    Args:
+        is_named: whether the user chose the column; then it may have codes or error messages too.
+    """
+    names = words_in(header)
+    if _has_codes(table, names, cells, is_named=is_named):
+        return lambda cell: None if is_empty(cell) else code_status(names, word_of(cell))
+    if _is_inverted(table, header, cells):
+        true = Status.UNKNOWN if names_timeout(names) else Status.NEGATIVE
+        return lambda cell: None if is_empty(cell) else true if BINARY[word_of(cell)] else Status.OK
+    return _status_or_error if is_named else status
+
+
+def _status_or_error(cell: Any) -> Status | None:
+    word = word_of(cell)
+    if not known_status(word) and (_TROUBLE.search(word) or says_not_found(word)) and not is_empty(cell):
+        return error_status(cell)
+    return status(cell)
+
+
+def _is_readable(table: Table, header: str, cells: Sequence[Any]) -> bool:
+    """Whether the column would be accepted as the outcome."""
+    try:
+        read = _reader(table, header, cells, is_named=True)
+        for word in _distinct(cells):
+            read(word)
+    except (HistoryError, ValueError):
+        return False
+    return True
+
+
+def _has_codes(table: Table, names: set[str], cells: Sequence[Any], *, is_named: bool = False) -> bool:
+    """Whether zero is success and every other number a problem, by the header or by the reads."""
+    words = _distinct(cells)
+    if not words or not are_codes(words) or names & _POSITIVE:
+        return False
+    is_http = words - BINARY.keys() and words - BINARY.keys() <= _HTTP_CODES
+    if not names_codes(names) and "00000" not in words and (is_http or words <= BINARY.keys()):
+        return False
+    if successes := _words_of_successful_reads(table, cells):
+        return bool(successes & ZEROS)
+    if words & ZEROS:
+        return names_codes(names) or is_named or "00000" in words
+    return names_codes(names) and not is_http
 
 
 def _placeholders(table: Table, cells: Sequence[Any]) -> Iterator[int]:
@@ -128,10 +216,14 @@ def _is_inverted(table: Table, header: str, cells: Sequence[Any]) -> bool:
 def _unsuccessful_words(table: Table, header: str, cells: Sequence[Any]) -> Iterator[tuple[str, Status]]:
     """Yield the words of an unused column that may mean something other than success."""
     names, words = words_in(header), _distinct(cells)
-    is_named = names & (_POSITIVE | _NEGATIVE | _NEUTRAL) or (names and names <= _QUALIFIED)
+    is_named = names_outcome(names)
     meanings = {word: known_status(word) for word in words - BINARY.keys()}
     if not is_named and not _are_statuses(meanings):
         yield from ((word, error_status(word) or Status.UNKNOWN) for word in words if _TROUBLE.search(word))
+        return
+    if names_codes(names) and _has_codes(table, names, cells):
+        codes = {word: code_status(names, word) for word in words}
+        yield from ((word, meaning) for word, meaning in codes.items() if meaning is not Status.OK)
         return
     successes = _words_of_successful_reads(table, cells)
     if words == {"0"} or len({word_of(cell) for cell in cells}) == 1:

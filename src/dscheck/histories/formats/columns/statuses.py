@@ -6,6 +6,8 @@ import re
 from enum import Enum
 from typing import Any, Final
 
+from dscheck.histories.not_found import says_not_found
+
 
 class Status(Enum):
     """What a cell says about the end of an operation; the values are for the account."""
@@ -14,35 +16,37 @@ class Status(Enum):
     FAILED = "failed"
     UNKNOWN = "unknown"
     NOT_FOUND = "nothing found"
-    PERHAPS_NOT_FOUND = "unknown, or nothing found"
-    REJECTED = "unknown, or failed"
-    ACCEPTED = "unknown, or ok"
-    NEGATIVE = "unknown, failed, or nothing found"
+    PERHAPS_NOT_FOUND = "unknown (perhaps nothing found)"
+    REJECTED = "unknown (perhaps failed)"
+    ACCEPTED = "unknown (perhaps ok)"
+    NEGATIVE = "unknown (perhaps failed or nothing found)"
 
 
-BINARY: Final = {"0": False, "false": False, "1": True, "true": True}
+BINARY: Final = {"0": False, "false": False, "no": False, "1": True, "true": True, "yes": True}
 _WORDS: Final = {
-    Status.OK: "ok true 1 success succeeded committed commit done unset",
+    Status.OK: "ok true yes 1 success succeeded committed commit done unset stored",
     Status.FAILED: "fail failed aborted abort rejected",
     Status.UNKNOWN: "info unknown timeout timed_out pending crashed error exception indeterminate cancelled "
     "canceled unavailable deadline_exceeded internal 408 499",
     Status.NOT_FOUND: "404 410 not_found notfound",
-    Status.REJECTED: "conflict already_exists failed_precondition precondition_failed",
+    Status.REJECTED: "conflict already_exists failed_precondition precondition_failed failure not_stored",
     Status.ACCEPTED: "202 303",
-    Status.NEGATIVE: "false 0",
+    Status.NEGATIVE: "false no 0",
 }
 _MEANINGS: Final = {word: status for status, words in _WORDS.items() for word in words.split()}
 _HTTP: Final = re.compile("[2-5][0-9]{2}")
 _HTTP_CLASSES: Final = {"2": Status.OK, "3": Status.REJECTED, "4": Status.REJECTED, "5": Status.UNKNOWN}
-_MISSING: Final = re.compile(
-    r"not.?found|no.?such|not.?exist|no.?(rows|key|node|data|value|entry)|key.?error|enoent|miss|absent|empty"
-    r"|unknown.key|\bnil\b|^(404|410|5|02000)$"
+_TIMEOUT: Final = re.compile(
+    r"time.?out|timed.?out|deadline|reset by|broken pipe|\beof\b"
+    r"|connection.(reset|lost|closed)|lost.connection"
+    r"|no.(reply|response)|indeterminate|ambiguous|unavailable|(^|(status|code|http)\W{1,3})(408|499|5[0-9]{2})\b"
 )
 _REJECTION: Final = re.compile(
     r"conflict|precondition|condition.{0,3}check|reject|abort|roll.{0,3}back|serializ|deadlock|duplicate"
     r"|denied|forbidden|mismatch|already|\b4(?!08|99)[0-9]{2}\b|\b(40(001|p01)|23505)\b|^(6|9|10)$"
+    r"|\b(lock|lock.wait|statement).time.?out"
 )
-"""Both include the codes of HTTP, gRPC and SQLSTATE."""
+"""Includes the codes of HTTP, gRPC and SQLSTATE."""
 _NO_ERROR: Final = {"ok", "no", "success", "00000", "-", "n/a"}
 
 
@@ -57,10 +61,15 @@ def known_status(word: str) -> Status | None:
     return found or (_HTTP_CLASSES[word[0]] if _HTTP.fullmatch(word) else None)
 
 
+def says_timeout(word: str) -> bool:
+    """Whether a normalised error message or code says that the client got no definite reply."""
+    return bool(_TIMEOUT.search(word)) and not _REJECTION.search(word)
+
+
 def error_meaning(word: str) -> Status | None:
     """Return the meaning of a normalised error message or code; None if it says that there was no error."""
     if word in _NO_ERROR:
         return None
-    if _MISSING.search(word):
+    if says_not_found(word):
         return Status.PERHAPS_NOT_FOUND
     return Status.REJECTED if _REJECTION.search(word) else Status.UNKNOWN

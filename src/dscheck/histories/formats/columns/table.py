@@ -37,16 +37,13 @@ from dscheck.histories.formats.columns.mapping import Roles, assign
 from dscheck.histories.formats.columns.parts import opened
 from dscheck.histories.formats.columns.units import Units, units_of
 from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER
+from dscheck.histories.not_found import READS
 from dscheck.histories.values import NIL, Values
 
 FIX: Final = "name the columns with {columns=process=client,function=op}"
 ASKED: Final = ("process", "function", "key", "argument", "result", "value")
 """The roles that say what was asked by whom, and what was told."""
-FINDING: Final = {
-    *("read", "get", "load", "dequeue", "pop", "peek", "poll", "pop_front", "pop_back", "receive", "consume"),
-    *("members", "elements", "shift", "peek_front", "peek_back"),
-    *("try_lock", "trylock", "try_acquire", "tryacquire"),
-}
+FINDING: Final = READS | {"try_lock", "trylock", "try_acquire", "tryacquire"}
 """Functions that say nothing without a result."""
 READING: Final = FINDING | {"acquire", "lock"}
 """Functions whose value is their result, where a table has one column for both."""

@@ -21,6 +21,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.calls_and_returns import with_events
 from dscheck.histories.formats.columns.endings import Endings, Reading
 from dscheck.histories.formats.columns.events import events, has_numbered_calls
+from dscheck.histories.formats.columns.explanations import explainer
 from dscheck.histories.formats.columns.missed_roles import (
     check_keys_of_rows,
     check_roles,
@@ -49,7 +50,7 @@ def history_of(table: Table) -> History:
     table.check_times()
     found, mapped = statuses(table)
     table = _with_failed_deletes_as_gets(table, shape, found)
-    endings = Endings(found, suspected_rows(table, free))
+    endings = Endings(found, suspected_rows(table, free), explainer(table, free))
     history = shape(table, endings)
     check_keys_of_rows(table, history)
     warnings = [*_warnings(table, history, shape), *history.hints.pop("warnings", ())]
@@ -121,7 +122,7 @@ def _other_readings(
     """Read the table again with the ambiguous operations decided; None if that gives no valid history."""
     readings = [Reading.LITERAL, Reading.UNRELATED] if endings.suspected else [Reading.LITERAL]
     try:
-        histories = tuple(shape(table, Endings(endings.statuses, endings.suspected, one)) for one in readings)
+        histories = tuple(shape(table, endings.under(one)) for one in readings)
         for history in histories:
             validate(history)
     except HistoryError:

@@ -53,19 +53,25 @@ def transactions(table: Table, endings: Endings) -> History:
                 micro.append((MICRO_KINDS[kinds[at]], keys[at], value))
         first = None if began is None else int(began[rows].min())
         last = None if ended is None else int(ended[rows].max())
-        outcome = FAIL if FAIL in outcomes else INFO if INFO in outcomes or last == NEVER else OK
+        has_failed = FAIL in outcomes and all(endings.explain(at) is not Status.UNKNOWN for at in rows)
+        outcome = FAIL if has_failed else INFO if outcomes & {FAIL, INFO} or last == NEVER else OK
         number = into.invoke(processes[rows[0]], "txn", at=first, line=table.lines[rows[0]], micro=micro)
         into.respond(number, outcome=outcome, at=first if last == NEVER else last)
     return into.build()
 
 
 def _check_statuses(table: Table, endings: Endings, rows: Sequence[int], name: object) -> None:
-    """Raise HistoryError if the rows of a transaction disagree on its outcome."""
+    """Raise HistoryError if the rows of a transaction disagree on its outcome.
+
+    A statement may succeed in a transaction whose outcome is unknown.
+    """
     stated = [
         (row, status if status in _DEFINITE else Status.UNKNOWN)
         for row in rows
         if (status := endings.statuses[row]) is not Status.NOT_FOUND
     ]
+    if any(status is Status.UNKNOWN for _, status in stated):
+        stated = [(row, status) for row, status in stated if status not in (Status.OK, None)]
     for row, status in stated:
         if status is not stated[0][1]:
             raise HistoryError(f"transaction {name} has two outcomes", line=table.lines[row])
