@@ -50,7 +50,8 @@ def reading_options(command: Callable[..., Any], *, format_flag: str = "--format
             "--columns",
             metavar="OURS=THEIRS,...",
             callback=_mapping,
-            help="Of a table (CSV, JSON, ...): which column is which, as in process=client,function=op.",
+            help="Of a table (CSV, JSON, ...): which column is which, as in process=client,function=op. "
+            "ROLE= alone says that no column has the role.",
         ),
         option(_SECTION, "--table", metavar="NAME", help="Of a database (SQLite, DuckDB): which table."),
         option(
