@@ -106,7 +106,11 @@ pub fn operation<S: Syntax>(
             return Err(text.wrong(format!("the name of a field is missing before {}", text.ahead())));
         };
         S::colon(text)?;
+        let at = text.at;
         field::<S>(text, recorder, habits, &mut draft, name, begin)?;
+        if name == "error" {
+            draft.error = text.part(at, text.at);
+        }
         first = false;
     }
     if text.bytes[text.at - 1] != b'}' {
@@ -168,12 +172,7 @@ fn field<'a, S: Syntax>(
             if !habits.strict {
                 recorder.columns.skipped.field(name);
             }
-            let at = text.at;
-            skip::<S>(text, pool)?;
-            if name == "error" {
-                draft.error = text.part(at, text.at);
-            }
-            false
+            skip::<S>(text, pool)?
         }
         _ if habits.strict && !draft.header && !name.starts_with("x-") => {
             draft.of_header = Some(of_header(name).ok_or_else(|| unknown(name, begin))?);
