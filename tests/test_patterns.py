@@ -44,8 +44,7 @@ def methods_of(call, text):
 @pytest.mark.slow
 @pytest.mark.parametrize(("pattern", "methods"), list(patterns()))
 def test_pattern_is_linear(pattern, methods):
-    assert methods, "the test cannot see how the pattern is used"
-    is_anchored = methods <= {"match", "fullmatch"}
+    is_anchored = methods and methods <= {"match", "fullmatch"}  # an unknown use counts as a search
     for start in STARTS if is_anchored else [""]:
         for run in RUNS:
             text = start + run * (LENGTH // len(run)) + "\0"

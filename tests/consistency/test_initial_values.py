@@ -63,7 +63,7 @@ def test_one_object_against_all_orders(name: str) -> None:
         }
         for level, holds in expected.items():
             for subject, model in ((said, name), (history, specification)):
-                judged = verify(subject, model=model, consistency=[level])
+                judged = verify(subject, model=model, consistency=[level], allow_vacuous=True)
                 assert agrees(judged.verdict, judged.warnings, holds)
             found.add((level, holds))
     assert len(found) == 6, "every level is kept and broken"

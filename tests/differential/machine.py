@@ -126,9 +126,14 @@ class Machine(Model):
     @every_step
     def steady(self, a: Cell) -> bool:
         scope = Scope(self, (a,))
-        if self.program.looks_back_first and not before(lambda: self.program.leaves(scope)):
+
+        def leaves() -> bool:
+            """It names a variable without reading it: `before` refuses a function that can read none."""
+            return self.program.leaves(scope) if scope else bool(a.total)
+
+        if self.program.looks_back_first and not before(leaves):
             return True
-        return not (self.program.arrives(scope) and before(lambda: self.program.leaves(scope)))
+        return not (self.program.arrives(scope) and before(leaves))
 
     @counted
     def goals(self, a: Cell, d: Digit) -> bool:

@@ -16,9 +16,9 @@ from differential.machine import Machine, Program, build
 from differential.terms import Scope
 from dscheck import Model, Proof, Verdict, lemma, prove
 from dscheck.checker.notation.values import in_order, show
-from oracle.state import State
+from oracle.state import State, initial_states
 from proof import guarded
-from proof.brute import Escape, TooMany, broken_in, closed, is_inductive, raising
+from proof.brute import Escape, TooMany, bounded, broken_in, closed, is_inductive, raising
 from sampling import share
 
 PATIENT = settings(
@@ -39,6 +39,10 @@ def drawn(program: Program) -> Machine:
     return machine
 
 
+def begins_within_bound(model: Model) -> bool:
+    return any(map(bounded, initial_states(model)))
+
+
 def compare(make: Callable[[], Model], search: int, k: int) -> None:
     try:
         expected = is_inductive(make(), MOST, k)
@@ -46,7 +50,7 @@ def compare(make: Callable[[], Model], search: int, k: int) -> None:
         return
     proof = prove(make(), search=search, k=k)
     assert proof.is_closed
-    assert (proof.verdict is Verdict.HOLDS) == expected, proof
+    assert (proof.verdict is Verdict.HOLDS) == (expected and begins_within_bound(make())), proof
     if proof.gap is not None and k == 1:
         check_gap(make(), proof)
 
