@@ -91,15 +91,16 @@ def test_a_queue_is_on_loopback(system: System) -> None:
 
 
 def test_others_get_the_job_of_who_dies(system: System) -> None:
-    """A worker, and then the server."""
+    """A worker, and then the server.  The crash may also bring back jobs that earlier tests acknowledged."""
+    jobs = range(1000, 1009)
     with closing(system.session()) as session:
-        for job in range(9):
+        for job in jobs:
             session.enqueue(job)
         assert session.dequeue() is not None, "and nobody acknowledges it"
     system.servers[0].kill()
     system.restart()
     with closing(system.session()) as session:
-        assert sorted(left(session)) == [*range(9)]
+        assert sorted(job for job in left(session) if job in jobs) == [*jobs]
 
 
 @pytest.mark.parametrize("name", [on("redis"), on("nats")])
