@@ -157,3 +157,10 @@ def test_timestamped_levels_are_checked_by_default() -> None:
     result = verify(history).level_result("strong-session-timestamped-serializable")
     assert result.verdict is Verdict.HOLDS
     assert verify(history, consistency=["timestamped-snapshot-isolation"]).verdict is Verdict.HOLDS
+
+
+def test_the_error_names_the_unsupported_steps() -> None:
+    builder = Builder()
+    builder.respond(builder.invoke(0, "txn", micro=[("inc", "x", 1), ("delete", "y", None)]), stamps=(1, 2))
+    with pytest.raises(DscheckError, match=r"also has delete, inc$"):
+        timestamps.check_levels(builder.build())

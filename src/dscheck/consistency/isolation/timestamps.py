@@ -74,7 +74,7 @@ def check_levels(
     if unsupported:
         raise DscheckError(
             "timestamped transactions may only read, write and append, but the history also has "
-            "{', '.join(unsupported)}"
+            f"{', '.join(sorted(unsupported))}"
         )
     return [_check_level(history, level) for level in levels]
 

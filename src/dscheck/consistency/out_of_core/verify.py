@@ -102,16 +102,16 @@ def _sum_accounts(accounts: Sequence[Account]) -> Account:
 
 
 @contextmanager
-def _temporary_directory(disk: Path) -> Iterator[Path]:
-    """Create a directory in `disk` that is deleted on exit."""
+def _temporary_directory(parent: Path) -> Iterator[Path]:
+    """Create a directory in `parent` that is deleted on exit."""
     try:
-        disk.mkdir(parents=True, exist_ok=True)
-        with TemporaryDirectory(prefix="dscheck-", dir=disk) as folder:
+        parent.mkdir(parents=True, exist_ok=True)
+        with TemporaryDirectory(prefix="dscheck-", dir=parent) as folder:
             yield Path(folder)
     except OSError as error:
         problem = f"cannot store partitions there: {error.strerror or error}"
         raise HistoryError(
-            problem, file=disk, fix="set {disk=} to a writable directory with enough space"
+            problem, file=parent, fix="set {disk=} to a writable directory with enough space"
         ) from error
 
 

@@ -53,7 +53,7 @@ class Stage:
             self._ignored = None if ignore_lines is None else re.compile(ignore_lines)
         except (re.error, TypeError, RecursionError, OverflowError) as error:
             problem = f"{ignore_lines!r} is not a regular expression: {error}"
-            raise WrongOption(problem, fix="correct {ignore_lines=}") from None
+            raise WrongOption(problem, fix="correct {ignore_lines=}") from None  # noqa: RUF027
         self._mapping, self._encoding = mapping, encoding
         self._forms: dict[Path, Form] = {}
         self._passes: dict[Path, list[Report]] = {}
