@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -13,6 +15,32 @@ from dscheck import DscheckError, mutate
 from dscheck.checker.catalogue import load_class
 from dscheck.common.cluster import Cluster
 
+TICKETS = """\
+import os
+from dscheck import *
+
+reported = set()
+
+class Tickets(Model):
+    red: int = var(0)
+    blue: int = var(0)
+
+    @action
+    def issue_red(self):
+        require(self.red in range(3))
+        self.red += 1
+
+    @action
+    def issue_blue(self):
+        require(self.blue in range(3))
+        self.blue += 1
+
+    @always
+    def never_negative(self):
+        if self.red + self.blue > 100 and not reported:
+            reported.add(os.write(1, b"%d\\n" % os.getpid()))
+        return self.red >= 0
+"""
 MODEL = """\
 from dscheck import *
 
@@ -135,6 +163,23 @@ def test_ctrl_c_reports_the_results_so_far() -> None:
     assert " not checked" in output.splitlines()[0]
     assert "Traceback" not in errors
     assert process.returncode in (1, 3)
+
+
+@pytest.mark.slow
+def test_no_worker_outlives_a_killed_command(tmp_path: Path) -> None:
+    """Two mutants each have an endless search. The workers inherit the pipe, which closes when all end."""
+    (tmp_path / "tickets.py").write_text(TICKETS)
+    arguments = ("--workers", 2, "--states", 10**12, "--time", "10m", "--only", "require")
+    with popen("mutate", tmp_path / "tickets.py", *arguments) as process:
+        workers = {int(process.stdout.readline()), int(process.stdout.readline())}
+        process.kill()
+        try:
+            process.communicate(timeout=120)
+        except subprocess.TimeoutExpired:
+            for worker in workers:
+                os.kill(worker, signal.SIGKILL)
+            raise
+    assert len(workers - {process.pid}) == 2
 
 
 @pytest.mark.slow

@@ -21,12 +21,14 @@ from dscheck.cli import dependencies
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.common.importing import read_sibling_sources
+from dscheck.common.parent import exit_with_parent
 from dscheck.common.resources import default_memory, default_workers
 
 _CHILD_SCRIPT: Final = f"""
-import os, sys, threading
+import sys
 from dscheck.cli import dependencies, main
-threading.Thread(target=lambda: os.read(0, 1) or os._exit(3), daemon=True).start()
+from {exit_with_parent.__module__} import {exit_with_parent.__name__}
+{exit_with_parent.__name__}(sys.stdin.fileno())
 with dependencies.{dependencies.record_inputs.__name__}(sys.argv.pop(1)):
     main(prog_name="dscheck")
 """

@@ -14,6 +14,7 @@ from typing import Any, cast
 from dscheck._engine import resident_bytes
 from dscheck.checker.mutation.outcome import Mutant
 from dscheck.checker.mutation.trial import Task, Trial
+from dscheck.common.parent import exit_with_parent
 from dscheck.common.resources import default_memory
 
 Results = Generator[Mutant | None, None, None]
@@ -68,6 +69,9 @@ def _start(trial: Trial, memory: int | None, processes: dict[Connection, Any]) -
 
 def _serve(trial: Trial, memory: int | None, connection: Connection, inherited: list[Connection]) -> None:
     """Run tasks until the parent closes the pipe, or dies."""
+    parent = multiprocessing.parent_process()
+    assert parent is not None
+    exit_with_parent(parent.sentinel)  # later workers inherit its write end, so they end from last to first
     for other in inherited:
         other.close()
     with suppress(EOFError, OSError, KeyboardInterrupt):
