@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import gzip
 import shutil
+from itertools import product
 from pathlib import Path
 
 import pytest
 
 from command import dscheck
+from dscheck.cli import main
+from dscheck.cli.signatures import get_signature, may_be_own_output
 from dscheck.histories.reading import formats
+from source_tree import ROOT
 
 WRITE = '{"process": 1, "f": "write", "argument": 1, "call": 1, "return": 2}\n'
 READ = '{"process": 2, "f": "read", "result": 7, "call": 3, "return": 4}\n'
@@ -23,6 +27,7 @@ OPTIONS = {
     "sweep two_phase_commit --nodes 1 --jobs 1": ("json",),
     "matrix sqlite --times 1 --isolation deferred": ("json", "html"),
     "replay saved.json": DIAGRAMS,
+    "follow two_phase_commit saved.json": ("json", "html", "junit", "itf"),
     "verify client1.jsonl": ("json", "html"),
     "stats client1.jsonl": ("json", "html"),
 }
@@ -98,7 +103,7 @@ def backups() -> list[bytes]:
     "command", slow_except(OPTIONS, BROKEN, "verify client1.jsonl", "stats client1.jsonl")
 )
 def test_each_option_refuses_a_history_and_replaces_its_own_output(command: str) -> None:
-    if command.startswith("replay"):
+    if "saved.json" in command:
         run(f"{BROKEN} --json saved.json")
     names = OPTIONS[command]
     for name in names:
@@ -149,6 +154,60 @@ def test_output_of_another_kind_is_not_replaced() -> None:
     assert_refused("verify --json converted.jsonl client2.jsonl")
     run(f"{BROKEN} --json saved.json")
     assert_refused("verify --html saved.json client2.jsonl")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "follow two_phase_commit client1.jsonl",
+        "mutate two_phase_commit",
+        "prove two_phase_commit",
+        "sweep two_phase_commit",
+        "matrix sqlite",
+        "verify client1.jsonl",
+        "stats client1.jsonl",
+    ],
+)
+def test_a_saved_counterexample_is_replaced_only_by_explore(command: str) -> None:
+    run(f"{BROKEN} --json saved.json")
+    assert_refused(f"{command} --json saved.json")
+    assert "saved.json exists and is --json output of dscheck explore, not of" in (
+        run(f"{command} --json saved.json").stderr
+    )
+
+
+@pytest.mark.slow
+def test_an_output_is_replaced_only_by_one_of_the_same_schema() -> None:
+    """All traces have one schema of page and diagram, and all JUnit reports have one schema."""
+    run(f"{BROKEN} --json saved.json")
+    files = {(command.split()[0], name): command for command, names in OPTIONS.items() for name in names}
+    for (writer, name), command in files.items():
+        run(f"{command} --{name} {writer}.{name}")
+    tracers = {"explore", "follow", "prove", "replay"}
+    for (writer, written), (command, name) in product(files, files):
+        is_shared = name == "junit" or (name != "json" and {writer, command} <= tracers)
+        expected = written == name and (writer == command or is_shared)
+        assert may_be_own_output(Path(f"{writer}.{written}"), name, command) == expected, (writer, command)
+
+
+@pytest.mark.parametrize(
+    ("stored", "command"), [("result-*", "explore"), ("proof", "prove"), ("verification", "verify")]
+)
+def test_outputs_of_earlier_releases_are_recognised(stored: str, command: str) -> None:
+    files = list((ROOT / "tests/compatibility/releases").glob(f"*/files/{stored}.json"))
+    assert len(files) >= 2
+    assert [file for file in files if not may_be_own_output(file, "json", command)] == []
+
+
+def test_every_output_option_has_a_signature() -> None:
+    outputs = [
+        (param.name.removeprefix("output_"), command)
+        for command in main.list_commands(None)
+        for param in main.get_command(None, command).params
+        if param.name.startswith("output_") and param.name != "output_force"
+    ]
+    assert len(outputs) > 30
+    assert [output for output in outputs if get_signature(*output) is None] == []
 
 
 @pytest.mark.parametrize("command", ["verify client1.jsonl --json", "convert client1.jsonl"])

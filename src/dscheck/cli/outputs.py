@@ -72,7 +72,7 @@ class Outputs:
 
     def __call__(self, function: F) -> F:
         path_type = click.Path(dir_okay=False, path_type=Path)
-        force = "Overwrite files that dscheck did not write."
+        force = "Overwrite files of another kind or origin."
         function = option("Output", FORCE, "--force", is_flag=True, help=force)(function)
         for output in reversed(self._outputs):
             names = (f"{_PREFIX}{output.name}", f"--{output.name}")
@@ -83,7 +83,7 @@ class Outputs:
         """Remove the output options from `options`, and return the requested files by format.
 
         Unwritable paths and input files are refused at once (see `check_output_path`). Without `--force`, so
-        is an existing file that is not an earlier output of the same option.
+        is an existing file that does not have the schema that this command's option writes.
         """
         force = options.pop(FORCE, False)
         values = {output.name: options.pop(_PREFIX + output.name) for output in self._outputs}

@@ -1,7 +1,7 @@
 """File signatures: recognise dscheck's own earlier output by its first bytes.
 
-Only such a file may be replaced without `--force`.  The patterns also match what earlier releases wrote, so
-when a writer changes, add an alternative and keep the old one.
+Without `--force`, an output replaces only a file of its own schema.  The patterns also match what earlier
+releases wrote, so when a writer changes, add an alternative and keep the old one.
 """
 
 from __future__ import annotations
@@ -13,22 +13,57 @@ from typing import Final
 _HEAD_BYTES: Final = 1 << 20
 _STYLE: Final = rb"<style>[^<{]*:root \{ color-scheme: light dark; --paper:"
 
-_REPORTS: Final = {
-    "json": (
-        rb'\{\s*"schema": ?"dscheck\.(result/[12]|(validation|verification|proof|sweep|mutation)/1)"'
-        rb'|\{\s*"name": ?"([^"\\]|\\.)*+",\s*"format": ?"[^"]*",\s*"operations": ?\d+,'  # stats
-        rb'|\[\s*\{\s*"system": ?"[^"]*",\s*"level": ?"[^"]*",\s*"anomalies":|\[\]\n\Z'  # matrix
-    ),
-    "html": rb'<!doctype html>\s*<html lang="en"><head>(<meta [^<]*|<title>[^<]*</title>\s*)++' + _STYLE,
-    "svg": rb"<svg [^<]*" + _STYLE,
+_PAGE: Final = rb'<!doctype html>\s*<html lang="en"><head>(<meta [^<]*|<title>[^<]*</title>\s*)++' + _STYLE
+_DOT_NODES: Final = rb' \{\s+node \[shape=box, style="rounded,filled", fillcolor=white, '
+
+
+def _json(schema: str) -> bytes:
+    return rb'\{\s*"schema": ?"dscheck\.%b/\d+"' % schema.encode()
+
+
+def _page(rule: bytes) -> bytes:
+    """Return the signature of the pages whose style sheet has a line that starts with `rule`."""
+    return _PAGE + rb"(?:(?!</style>).)*?\n" + re.escape(rule)
+
+
+_TRACES: Final = {
+    "html": _page(b"body { max-width: 1560px; }"),
+    "svg": rb'<svg [^<]*?class="sequence"[^<]*' + _STYLE,
     "itf": rb'\{"#meta": \{"format": "ITF", "source": "dscheck",',
     "mermaid": rb"sequenceDiagram\s+participant n0 as ",
-    "dot": rb'digraph (trace|states) \{\s+node \[shape=box, style="rounded,filled", fillcolor=white, ',
-    "graphml": rb'<graphml [^<]*(<key [^<]*)*?<key id="d\d+" for="node" attr.name="broken" ',
-    "sarif": rb'\{\s*"\$schema":[^{]*\{\s*"tool": ?\{\s*"driver": ?\{\s*"name": ?"dscheck"',
-    "junit": rb'<\?xml [^<]*<testsuite name="dscheck ',
+    "dot": b"digraph trace" + _DOT_NODES,
 }
-"""By the name of the output option.  No history begins like any of them."""
+_JUNIT: Final = rb'<\?xml [^<]*<testsuite name="dscheck '
+
+_REPORTS: Final = {
+    "explore": {
+        **_TRACES,
+        "json": _json("result"),
+        "junit": _JUNIT,
+        "sarif": rb'\{\s*"\$schema":[^{]*\{\s*"tool": ?\{\s*"driver": ?\{\s*"name": ?"dscheck"',
+    },
+    "follow": {"json": _json("validation"), "html": _TRACES["html"], "itf": _TRACES["itf"], "junit": _JUNIT},
+    "graph": {
+        "svg": rb'<svg (?![^<]*class="sequence")[^<]*' + _STYLE,
+        "dot": b"digraph states" + _DOT_NODES,
+        "graphml": rb'<graphml [^<]*(<key [^<]*)*?<key id="d\d+" for="node" attr.name="broken" ',
+    },
+    "matrix": {
+        "json": rb'\[\s*\{\s*"system": ?"[^"]*",\s*"level": ?"[^"]*",\s*"anomalies":|\[\]\n\Z',
+        "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
+    },
+    "mutate": {"json": _json("mutation"), "html": _page(b".survived {")},
+    "prove": {"json": _json("proof"), "html": _TRACES["html"]},
+    "record": {"junit": _JUNIT},
+    "replay": _TRACES,
+    "stats": {
+        "json": rb'\{\s*"name": ?"([^"\\]|\\.)*+",\s*"format": ?"[^"]*",\s*"operations": ?\d+,',
+        "html": _page(b":root { --grid:"),
+    },
+    "sweep": {"json": _json("sweep")},
+    "verify": {"json": _json("verification"), "html": _page(b":root { --wr:"), "junit": _JUNIT},
+}
+"""By command and output option.  No history begins like any of them."""
 
 _HISTORIES: Final = {
     "jsonl": rb'\{"dscheck": \d+, "exact": true, "order": "line"[},]',
@@ -48,11 +83,21 @@ _HISTORIES: Final = {
 """By format.  An original history can begin in the same way, so a match proves nothing."""
 
 
-def may_be_own_output(file: Path, kind: str) -> bool:
-    """Return whether the file is blank or begins like dscheck's output of this kind (option or format)."""
+def get_signature(kind: str, command: str) -> bytes | None:
+    """Return the pattern for a command's output of this kind: an option or, for `convert`, a format."""
+    return _REPORTS.get(command, _HISTORIES).get(kind)
+
+
+def may_be_own_output(file: Path, kind: str, command: str) -> bool:
+    """Return whether the file is blank or begins like the command's output of this kind."""
     with file.open("rb") as stream:
         head = stream.read(_HEAD_BYTES)
     if len(head) < _HEAD_BYTES and not head.strip():
         return True
-    pattern = (_REPORTS | _HISTORIES).get(kind)
+    pattern = get_signature(kind, command)
     return pattern is not None and re.match(pattern, head, re.DOTALL) is not None
+
+
+def find_writer(file: Path, kind: str) -> str | None:
+    """Return the first command whose output option `kind` may have written the file."""
+    return next((command for command in _REPORTS if may_be_own_output(file, kind, command)), None)

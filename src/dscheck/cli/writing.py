@@ -11,7 +11,7 @@ from typing import Final
 import click
 
 from dscheck.cli.console import write_stream
-from dscheck.cli.signatures import may_be_own_output
+from dscheck.cli.signatures import find_writer, may_be_own_output
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write, check_writable, is_stream
 from dscheck.common.text import escape_lines
@@ -50,16 +50,20 @@ def check_output_path(file: Path, hint: str, inputs: Iterable[Path] = ()) -> Non
 
 
 def check_replaceable(file: Path, hint: str, kind: str) -> None:
-    """Refuse an existing file unless it may be an earlier output of this kind (see `signatures`).
+    """Refuse an existing file unless it may be this command's earlier output of this kind (see `signatures`).
 
     A shell pattern after an output option, or a forgotten target, puts an input in the place of the output.
     """
     if is_stdout(file) or not file.is_file():
         return
+    command = click.get_current_context().command.name or ""
     try:
-        if may_be_own_output(file, kind):
+        if may_be_own_output(file, kind, command):
             return
-        problem = f"is not {kind} output of dscheck"
+        if writer := find_writer(file, kind):
+            problem = f"is --{kind} output of dscheck {writer}, not of dscheck {command}"
+        else:
+            problem = f"is not {kind} output of dscheck"
     except OSError as error:
         problem = f"cannot be read ({error.strerror})"
     fix = f"Name another output file, or use {_get_force_flag()} to replace it."
