@@ -18,7 +18,7 @@ from dscheck.common.spelling import suggest
 from dscheck.common.text import Line
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(cls=SectionedCommand)
 @click.argument("file", type=click.Path(path_type=Path))
 @option(
     "Template",
@@ -36,7 +36,10 @@ def new(file: Path, source: str) -> None:
     `dscheck models` lists the available models.
     """
     if file.suffix != ".py" or not file.stem.isidentifier():
-        raise click.BadParameter(f"{file} is not an importable file name; use one such as my_protocol.py")
+        fix = "use one such as my_protocol.py"
+        if meant := find(str(file)):
+            fix = f"to copy the model {meant[0]}, run dscheck new my_{meant[0]}.py --from {meant[0]}"
+        raise click.BadParameter(f"{file} is not an importable file name; {fix}", param_hint="FILE")
     if file.exists():
         raise click.BadParameter(f"{file} already exists; nothing was written")
     entry = find(source)
