@@ -48,7 +48,7 @@ def assert_counterexample_is_refused(model, mutant, found, file):
     """Follow a saved counterexample in the mutant, and in the correct model."""
     file.write_text(json.dumps(found.to_json()))
     if found.finding.kind in ("always", "every_step", "linearizable"):
-        own = follow(mutant, file, properties=[found.finding.name])
+        own = follow(mutant, file, properties=[found.finding.name], complete_sends=True)
         assert (own.verdict, own.line) == (Verdict.VIOLATED, len(found.trace.steps)), str(own)
         assert own.finding is not None, str(own)
     correct = model(**{name: value for name, value in found.params.items() if name in model.parameters()})

@@ -22,7 +22,7 @@ from dscheck import (
     require,
     var,
 )
-from trace_validation.locks import Dice, Lock, cycle
+from trace_validation.locks import Acquire, Client, Dice, Lock, cycle
 
 USES = [record for token in range(1, 9) for record in cycle(f"c{token % 2 + 1}", token)]
 WITHOUT_RECEIPTS = [record for record in USES if "receives" not in record]
@@ -87,6 +87,25 @@ def test_a_missing_log_of_a_node_is_suggested():
     server, second, first = split(USES)
     assert follow(Lock, server, first).reasons[-1] == "there are 2 logs for 3 nodes: is one missing?"
     assert "one missing" not in str(follow(Lock, server, first, second[:2]))
+
+
+@pytest.mark.parametrize("hidden", [None, ["crash"]])
+def test_a_saved_counterexample_shows_all_sends(tmp_path, hidden):
+    class AsksAtOnce(Lock):
+        def setup(self):
+            super().setup()
+            self.all(Client)[1].send(self.server, Acquire())
+
+        @always
+        def is_first_use(self):
+            return self.server.tokens < 2
+
+    found, file = explore(AsksAtOnce), tmp_path / "found.json"
+    file.write_text(json.dumps(found.to_json()))
+    assert follow(AsksAtOnce, file, properties=(), complete_sends=True, hidden=hidden)
+    result = follow(AsksAtOnce, file, complete_sends=True, hidden=hidden)
+    assert (result.finding.name, result.line) == ("is_first_use", len(found.trace.steps))
+    assert follow(Lock, file, properties=(), complete_sends=True).line == 0, "it sends nothing in set-up"
 
 
 def test_a_saved_counterexample_has_no_hidden_steps(tmp_path):

@@ -26,6 +26,7 @@ from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options import allow_vacuous, integer_parser
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.cli.progress import format_search_progress, progress_line, progress_option
+from dscheck.cli.text_options import text_options
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration
 from dscheck.common.importing import import_file
@@ -69,9 +70,7 @@ _LOG_OPTIONS = (
         metavar="LINE",
         help="Stop after this line of the log, and show the states that the model may be in.",
     ),
-    _log("--encoding", metavar="NAME", help="Text encoding.  [default: detected]"),
-    _log("--ignore-lines", metavar="REGEX", help="Skip lines that contain a match of REGEX."),
-    _log("--truncated", is_flag=True, help="Ignore an incomplete last line."),
+    text_options("Logs"),
 )
 
 
@@ -117,6 +116,7 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
     options["hidden"] = [name.strip() for text in options["hidden"] for name in text.split(",")] or None
+    options["truncated"] = bool(options["truncated"])
     if options["mapping"] not in (None, "none"):
         options["mapping"] = _load_mapping(options["mapping"])
     output_files = _outputs.pop_files(options, inputs=logs)

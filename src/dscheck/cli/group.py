@@ -10,6 +10,7 @@ import sys
 import traceback
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from importlib import import_module
 from io import StringIO
 from pathlib import Path
@@ -21,6 +22,7 @@ from click.shell_completion import CompletionItem
 from dscheck.cli.console import prepare_streams, show, silence, write_stream
 from dscheck.cli.import_guard import default_sigint
 from dscheck.cli.memory import memory_guard
+from dscheck.cli.shared_flags import qualify_flag
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
 from dscheck.common.option_names import format_flag, use_formatter
@@ -107,13 +109,24 @@ class LazyGroup(click.Group):
     def invoke(self, ctx: click.Context) -> Any:
         ctx.color = _get_colour_setting()
         with (
-            use_formatter(format_flag),
+            use_formatter(partial(self._format_option, ctx)),
             _report_errors(ctx),
             memory_guard(),
             preserve_interrupts(),
             sigterm_as_interrupt(),
         ):
             return super().invoke(ctx)
+
+    def _format_option(self, ctx: click.Context, name: str, value: str) -> str:
+        """Format an option for a message, so that the running command accepts it or another one is named."""
+        command = self.get_command(ctx, ctx.invoked_subcommand or "")
+        flags = {flag for param in command.get_params(ctx) for flag in param.opts} if command else set()
+        flag, text = format_flag(name, ""), format_flag(name, value)
+        if qualify_flag(flag) in flags:  # a parameter of the model has taken the flag
+            return qualify_flag(text)
+        if ctx.invoked_subcommand == "record" and flag not in flags:  # the advice comes from its check
+            return f"dscheck verify {text}"
+        return text
 
 
 def _suggest_command(typed: str) -> str:

@@ -11,7 +11,7 @@ import click
 
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import option
-from dscheck.cli.options import parse_size
+from dscheck.cli.text_options import text_options
 from dscheck.common import option_names
 from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
@@ -26,19 +26,7 @@ _SECTION: Final = "Input"
 def reading_options(command: Callable[..., Any], *, format_flag: str = "--format") -> Callable[..., Any]:
     """Add the options of `read_history` to a command."""
     for add in (
-        option(
-            _SECTION,
-            "--max-size",
-            type=parse_size,
-            metavar="B",
-            help="Maximum decompressed size of a file.  [default: the larger of 1G and 100 times its size]",
-        ),
-        option(
-            _SECTION, "--max-line", type=parse_size, metavar="B", help="Maximum line length.  [default: 1G]"
-        ),
-        option(_SECTION, "--encoding", metavar="NAME", help="Text encoding.  [default: detected]"),
-        option(_SECTION, "--ignore-lines", metavar="REGEX", help="Skip lines that contain a match of REGEX."),
-        option(_SECTION, "--truncated", is_flag=True, default=None, help="Ignore an incomplete last line."),
+        text_options(_SECTION),
         option(
             _SECTION,
             "--order",

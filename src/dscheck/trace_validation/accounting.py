@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import fields
-from typing import TYPE_CHECKING
+from dataclasses import fields, replace
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.parameters import FaultBudget
@@ -12,11 +12,15 @@ from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
+from dscheck.trace_validation.matching import abridge
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.events import EventReader
     from dscheck.trace_validation.interpreter import Interpreter
     from dscheck.trace_validation.state import Location
+
+_MAX_FIELDS: Final = 30
+_MAX_SUSPECTS: Final = 5
 
 
 def build_account(
@@ -64,10 +68,19 @@ def _name_all(noun: str, names: Sequence[str], reason: str, remedy: str = "") ->
 def _list_unused_fields(reader: EventReader) -> Iterator[Omission]:
     """Yield the fields that the default mapping ignored; those that may matter come first."""
     unused = reader.default.unused
-    for field, reason in unused.items():
-        if reason:
-            yield _name_all("field", [field], reason, "rename it, or write a mapping")
-    yield _name_all("field", [field for field, reason in unused.items() if not reason], "not in the model")
+    suspects = [field for field, reason in unused.items() if reason]
+    for field in suspects[:_MAX_SUSPECTS]:
+        yield _name_fields([field], unused[field], "rename it, or write a mapping")
+    yield _name_fields(suspects[_MAX_SUSPECTS:], "not understood either", "rename them, or write a mapping")
+    yield _name_fields([field for field, reason in unused.items() if not reason], "not in the model")
+
+
+def _name_fields(names: Sequence[str], reason: str, remedy: str = "") -> Omission:
+    """Return the omission of a log's fields, which may be long and many."""
+    listed = [abridge(name) for name in names[:_MAX_FIELDS]]
+    if len(names) > _MAX_FIELDS:
+        listed.append(f"and {len(names) - _MAX_FIELDS:,} more")
+    return replace(_name_all("field", listed, reason, remedy), count=len(names))
 
 
 def _list_uncompared_variables(interpreter: Interpreter) -> list[str]:

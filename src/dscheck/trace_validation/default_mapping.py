@@ -9,7 +9,7 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.variables import TableVariable, variables_of
-from dscheck.trace_validation.matching import describe
+from dscheck.trace_validation.matching import abridge, describe
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.steps import describe_unknown_step, get_step_name
 
@@ -36,9 +36,8 @@ def _merge(facts: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     merged: dict[str, Any] = {}
     for path, value in facts:
         if merged.setdefault(path, value) != value:
-            raise LogError(
-                f"the record has two values of {path}: {describe(merged[path])} and {describe(value)}"
-            )
+            values = f"{describe(merged[path])} and {describe(value)}"
+            raise LogError(f"the record has two values of {abridge(path)}: {values}")
     return merged
 
 
@@ -95,7 +94,8 @@ class DefaultMapping:
         """Classify the ignored fields of a record. `is_open` means that it leaves an argument unknown."""
         for field, value in self._ignored.items():
             if not has_step and isinstance(value, str) and get_step_name(value) in self._steps.names:
-                raise LogError(f'the record names the step {value} in "{field}", not in "action". {_ADVICE}')
+                problem = f'the record names the step {abridge(value)} in "{abridge(field)}"'
+                raise LogError(f'{problem}, not in "action". {_ADVICE}')
             if field not in self.unused:
                 self.unused[field] = self._suspect_misspelling(field, parameters)
             if self._has_variables(value):

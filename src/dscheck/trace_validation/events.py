@@ -8,10 +8,12 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from inspect import signature
 from itertools import chain, takewhile
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
+from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import last_user_frame
 from dscheck.trace_validation.default_mapping import DefaultMapping
 from dscheck.trace_validation.matching import describe, describe_record
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.logs import Log
 
 Clock = Mapping[Any, int]
+_MAX_ERROR_WIDTH: Final = 1_000
 
 
 class Event(NamedTuple):
@@ -52,9 +55,8 @@ def find_mapping(model: type[Model]) -> Callable[..., Any] | None:
         for namespace in (vars(cls), getattr(sys.modules.get(cls.__module__), "__dict__", {})):
             marked = {value.__name__: value for value in namespace.values() if get_options(value)}
             if len(marked) > 1:
-                raise LogError(
-                    f"{cls.__name__} has several mappings, {', '.join(marked)}; choose one with --mapping"
-                )
+                problem = f"{cls.__name__} has several mappings, {', '.join(marked)}"
+                raise LogError(f"{problem}; choose one with {format_option('mapping')}")
             if marked:
                 function: Callable[..., Any] = next(iter(marked.values()))
                 return function
@@ -69,6 +71,8 @@ def locate_error(error: BaseException, log: str, where: Location) -> LogError:
     )
     frame = None if isinstance(error, LogError) else last_user_frame(error)
     code = f"{frame.filename}, line {frame.lineno}, in {frame.name}: " if frame else ""
+    if not isinstance(error, LogError):  # the user's code may quote a whole record
+        text = shorten(text, _MAX_ERROR_WIDTH)
     located = LogError(f"{where.file or log}, line {where.line:,}: {code}{text}")
     located.is_located = True
     return located

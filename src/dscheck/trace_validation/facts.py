@@ -13,7 +13,7 @@ from dscheck.checker.notation.variables import SetVariable, TableVariable, Varia
 from dscheck.checker.rules.step_run import detach
 from dscheck.common.spelling import suggest
 from dscheck.trace_validation.execution import Context, Execution, Inspection
-from dscheck.trace_validation.matching import MISSING, get_item, get_length, matches
+from dscheck.trace_validation.matching import MISSING, abridge, get_item, get_length, matches, quote
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.state import Cell, Cells, decode
 
@@ -55,7 +55,7 @@ class Variables:
             model = self._context.model
             params = ", ".join(f"{name}={value}" for name, value in model.params.items())
             raise LogError(
-                f"{model} has no node {logged!r}; its nodes are {', '.join(self.nodes) or 'none'}"
+                f"{model} has no node {quote(logged)}; its nodes are {', '.join(self.nodes) or 'none'}"
                 + (f" (with {params})" if params else "")
             )
         return node
@@ -76,16 +76,18 @@ class Variables:
         """Return the owner and name of a whole variable."""
         accessor = self._parse(node, path)
         if not (path.endswith(accessor.name) and accessor.name in variables_of(type(accessor.owner))):
-            raise LogError(f"{path} cannot be assigned; name a whole variable, such as term or s1.term")
+            raise LogError(
+                f"{abridge(path)} cannot be assigned; name a whole variable, such as term or s1.term"
+            )
         return accessor.owner, accessor.name
 
     def _parse(self, node: Node | None, path: str) -> Accessor:
-        if path.startswith("len(") and path.endswith(")"):
+        if path.startswith("len(") and path.endswith(")") and not path.startswith("len(len("):
             inner = self._parse(node, path[4:-1])
             return inner._replace(text=f"len({inner.text})", read=lambda delta: get_length(inner.read(delta)))
         match = _PATH.fullmatch(path)
         if match is None:
-            raise LogError(f"{path!r} is not a variable; write term, s1.term, match[s2] or len(log)")
+            raise LogError(f"{quote(path)} is not a variable; write term, s1.term, match[s2] or len(log)")
         name, model = match["name"], self._context.model
         owners: list[Any] = [model] if node is None or match["node"] == "self" else [node, model]
         if match["node"] not in (None, "self"):
@@ -100,10 +102,10 @@ class Variables:
             and any(hasattr(type(one), name) for one in self._layout.nodes)
         ):
             raise LogError(
-                f"each node has its own {name!r}, but no node is given; "
+                f"each node has its own {quote(name)}, but no node is given; "
                 f"name one, as in {min(self.nodes)}.{name}"
             )
-        raise LogError(f"{owners[0]} has no variable {name!r}. {suggest(name, known)}")
+        raise LogError(f"{owners[0]} has no variable {quote(name)}. {suggest(name, known)}")
 
     def _access(self, owner: Any, name: str) -> Accessor | None:
         text = name if owner is self._context.model else f"{owner}.{name}"
@@ -132,7 +134,7 @@ class Variables:
         return None
 
     def _access_item(self, whole: Accessor, logged: str) -> Accessor:
-        text, owner, name = f"{whole.text}[{logged}]", whole.owner, whole.name
+        text, owner, name = f"{whole.text}[{abridge(logged)}]", whole.owner, whole.name
         if not isinstance(getattr(type(owner), name, None), TableVariable):
             return whole._replace(text=text, read=lambda delta: get_item(whole.read(delta), logged))
         for table_key, cell in zip(self._layout.keys(owner, name), whole.cells, strict=True):

@@ -19,10 +19,12 @@ from dscheck.common.spelling import suggest
 from dscheck.histories.files import STANDARD_INPUT, as_regular_files
 from dscheck.histories.normalize.folders import extract_archives, list_files
 from dscheck.histories.normalize.text import check_encoding
+from dscheck.histories.size_limits import size_limits
 from dscheck.trace_validation.events import find_mapping
 from dscheck.trace_validation.follower import follow_logs
 from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS
-from dscheck.trace_validation.logs import Log
+from dscheck.trace_validation.logs import Log, explain_deep_records
+from dscheck.trace_validation.matching import abridge, quote
 from dscheck.trace_validation.readings import MappingOptions, get_options
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, ReadOptions, Request
 from dscheck.trace_validation.steps import describe_unknown_step, list_step_names
@@ -49,6 +51,8 @@ def follow(
     encoding: str | None = None,
     ignore_lines: str | None = None,
     truncated: bool = False,
+    max_line: int | None = None,
+    max_size: int | None = None,
     allow_vacuous: bool = False,
     time: float | None = None,
     memory: int | None = None,
@@ -73,6 +77,9 @@ def follow(
         encoding: The encoding of the files. The default is to detect it.
         ignore_lines: A regular expression; the lines in which it is found are skipped.
         truncated: Whether to ignore an incomplete last line.
+        max_line: The maximum length of a line, in bytes. The default is 1 GiB.
+        max_size: The maximum decompressed size of a file, in bytes. The default is the larger of 1 GiB and
+            100 times its size.
         allow_vacuous: Whether a log fits even if it shows no step, or has fields that look misspelt.
         time: The time limit in seconds.
         memory: The memory limit in bytes.
@@ -99,7 +106,12 @@ def follow(
         raise DscheckError(f"mapping={mapping!r} is not a function; pass the function itself")
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
     read_options = _check_read_options(encoding, ignore_lines, truncated)
-    with _open_sources(logs) as sources, enforce_limits(time, memory) as budget:
+    with (
+        size_limits(max_line, max_size),
+        _open_sources(logs) as sources,
+        enforce_limits(time, memory) as budget,
+        explain_deep_records(sources, read_options),
+    ):
         is_saved = any(Log(name, source, read_options).is_saved_trace() for name, source in sources)
         declared = MappingOptions() if is_saved else get_options(function) or MappingOptions()
         request = Request(
@@ -150,7 +162,7 @@ def _check_read_options(encoding: str | None, ignore_lines: str | None, truncate
     try:
         return ReadOptions(encoding, None if ignore_lines is None else re.compile(ignore_lines), truncated)
     except (re.error, RecursionError, OverflowError) as error:
-        problem = f"{ignore_lines!r} is not a regular expression ({error})"
+        problem = f"{quote(ignore_lines)} is not a regular expression ({abridge(error)})"
         raise DscheckError(f"{problem}; correct {format_option('ignore_lines')}") from None
 
 
@@ -162,7 +174,7 @@ def _select_properties(model: Model, names: Collection[str] | None) -> list[str]
     for name in (names := [names] if isinstance(names, str) else list(names)):
         if name not in available:
             raise DscheckError(
-                f"{name!r} is no property that can be checked along a log. {suggest(name, available)}"
+                f"{quote(name)} is no property that can be checked along a log. {suggest(name, available)}"
             )
     return list(dict.fromkeys(names))
 

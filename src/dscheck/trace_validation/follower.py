@@ -13,6 +13,7 @@ from dscheck.common.limits import Budget
 from dscheck.common.option_names import format_option
 from dscheck.trace_validation.attempt import Attempt
 from dscheck.trace_validation.events import Restart, locate_error
+from dscheck.trace_validation.matching import quote
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.report import Report
 from dscheck.trace_validation.request import Request
@@ -39,9 +40,9 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             try:
                 model = type(model)(**{**model.params, **restart.params})
                 if model.params in tried or len(tried) > _MAX_RESTARTS:
-                    raise LogError(f"the log asks for {restart.params}, but earlier for other values")
+                    raise LogError(f"the log asks for {quote(restart.params)}, but earlier for other values")
             except DscheckError as error:
-                raise locate_error(LogError(str(error)), request.sources[0][0], restart.where) from error
+                raise locate_error(DscheckError(str(error)), request.sources[0][0], restart.where) from error
             tried.append(model.params)
             scans_first = restart.where.line > _EARLY_LINES
             continue

@@ -11,7 +11,14 @@ from dscheck.checker.notation.run import Disabled, running
 from dscheck.trace_validation.execution import Context, Execution
 from dscheck.trace_validation.facts import Variables
 from dscheck.trace_validation.invariants import Invariants
-from dscheck.trace_validation.matching import ATOMS, describe, find_difference, matches, matches_in_any_order
+from dscheck.trace_validation.matching import (
+    ATOMS,
+    abridge,
+    describe,
+    find_difference,
+    matches,
+    matches_in_any_order,
+)
 from dscheck.trace_validation.mismatch import (
     Mismatch,
     Stage,
@@ -36,7 +43,10 @@ _ANY_STEP: Final = Reading()
 
 
 class SavedStep(Reading):
-    """A step of a saved trace. If the model has no step of that name, that is a mismatch and not an error."""
+    """A step of a saved trace, or its start. It shows all messages in flight instead of those that are sent.
+
+    If the model has no step of that name, that is a mismatch and not an error.
+    """
 
 
 class Interpreter:
@@ -81,6 +91,9 @@ class Interpreter:
 
     def apply(self, state: State, reading: Reading, where: Location) -> list[State]:
         """Return the states that a reading can lead to."""
+        if self._complete_sends and isinstance(reading, SavedStep):
+            successors = self._apply_one(self._forget_sends(state), reading, where)
+            return [self._forget_sends(after) for after in successors]
         if reading.previous is None:
             return self._apply_one(state, reading, where)
         starts = self.apply(state, reading.previous, where)
@@ -150,7 +163,7 @@ class Interpreter:
             found = [step for step in found if fits_label(step.label(), str(action))]
         if not found and self.mismatches is not None:
             arguments = steps.order_arguments(name, reading.args) if name in steps.fixed else ()
-            label = f"{name}({', '.join(map(describe, arguments))})" if action == name else action
+            label = f"{name}({', '.join(map(describe, arguments))})" if action == name else abridge(action)
             self._reject(state, Mismatch(Stage.NO_STEP, f"the model has no step {label}"))
         return found
 
@@ -166,7 +179,7 @@ class Interpreter:
         classes = steps.resolve_pattern(pattern)
         if node not in (None, ...) and name != "lose":
             if not matches(receiver := self.variables.get_node(node), pattern.get("dst", ...)):
-                raise LogError(f"the node is {receiver}, but the message is for {pattern['dst']}")
+                raise LogError(f"the node is {receiver}, but the message is for {abridge(pattern['dst'])}")
             pattern = {**pattern, "dst": receiver}
         view = Execution(self.context, state.delta)
         found = list(steps.list_deliveries(view, name, classes, pattern))
@@ -177,10 +190,9 @@ class Interpreter:
             self.had_open_receipt |= any(_is_open(step.args[-1], pattern) for step in found)
         if not found and self.mismatches is not None:
             others = [step.args[-1] for step in steps.list_deliveries(view, name, classes, {})]
-            subject = (
-                describe(pattern) if "type" in pattern else f"a message for {reading.action or 'any handler'}"
-            )
-            suffix = f" to {pattern['dst']}" if "type" not in pattern and "dst" in pattern else ""
+            handler = abridge(reading.action or "any handler")
+            subject = describe(pattern) if "type" in pattern else f"a message for {handler}"
+            suffix = f" to {abridge(pattern['dst'])}" if "type" not in pattern and "dst" in pattern else ""
             text = f"{subject}{suffix} is not in flight" + " at the head of a channel" * (
                 self.context.model.network == "fifo"
             )
@@ -277,7 +289,7 @@ class Interpreter:
         else:
             unmade = [describe(value) for value in choices[len(run.picks) :]]
         if unmade:
-            text = f"{step.label()} makes no choice of {unmade[0]}"
+            text = f"{step.label()} makes no choice of {abridge(unmade[0])}"
             self._reject(state, Mismatch(Stage.CHOICE, text, matched=len(run.picks)))
         return not unmade
 
@@ -293,6 +305,12 @@ class Interpreter:
         for message in run.sent:
             cell = _UNLOGGED, message.src or actor
             run.delta[cell] = (*(run.get(cell) or ()), message)
+
+    def _forget_sends(self, state: State) -> State:
+        """Return the state without any message that the log has yet to show."""
+        cells = [(_UNLOGGED, sender) for sender in (None, *self.context.model.layout.nodes)]
+        shown = {cell: () for cell in cells if self.context.base.get(state, cell)}
+        return State({**state.delta, **shown}, state.path)
 
     # -- comparing with the log
 

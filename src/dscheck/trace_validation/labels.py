@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.rules.instances import fixed_steps
 from dscheck.common.spelling import suggest
+from dscheck.trace_validation.matching import abridge
 from dscheck.trace_validation.steps import describe_unknown_step, fits_label, get_step_name, list_step_names
 
 if TYPE_CHECKING:
@@ -30,15 +31,15 @@ def find_mistake(model: Model, label: str, chosen: str) -> str:
     unquoted = _STRING.sub("0", label)
     for word in _BARE_NAME.findall(f"{unquoted[len(name) :]}, {_STRING.sub('0', chosen)}"):
         if word not in known:
-            return f"{word} is not a node, and a string needs quotes. {suggest(word, known)}"
+            return f"{abridge(word)} is not a node, and a string needs quotes. {suggest(word, known)}"
     labels = [step.label() for step in fixed_steps(model) if step.name == name]
     if labels and not any(fits_label(one, label) for one in labels):
-        return f"{model} has no step {label}. {suggest(label, labels[:20])}"
+        return f"{model} has no step {abridge(label)}. {suggest(label, labels[:20])}"
     if labels or not (message := _MESSAGE.match(unquoted)):
         return ""
     classes = {cls.__name__: cls for cls in model._behaviour.list_received()}
     if message[1] not in classes:
-        return f"{model} has no message {message[1]}. {suggest(message[1], classes)}"
+        return f"{model} has no message {abridge(message[1])}. {suggest(message[1], classes)}"
     names = [field.name for field in fields(classes[message[1]]) if field.name not in ("src", "dst")]
     written = iter(_FIELD.findall(message[2]))
     if not all(field in written for field in names):

@@ -24,11 +24,13 @@ from dscheck.histories.normalize.logfmt import parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import Report, list_omissions
 from dscheck.histories.normalize.text import is_binary, normalise_text
+from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.request import ReadOptions
 from dscheck.trace_validation.saved_trace import SAVED_RESULT, TraceRecord, list_saved_records
 
 _HEAD_BYTES: Final = 1 << 16
 _SAMPLE_LINES: Final = 200
+_MAX_DEPTH: Final = 100
 _OBJECT_START: Final = re.compile(r'\{\s*+"')
 _OBJECT_PART: Final = re.compile(r'"\s*+:|^\s*+[{}]|[{}][\s,]*+$')
 """A sign that a line is a damaged JSON object."""
@@ -174,6 +176,37 @@ class Log:
                 )
         except csv.Error as error:
             raise HistoryError(f"the row is damaged ({error})", file=self.name, line=rows.line_num) from None
+
+
+@contextmanager
+def explain_deep_records(
+    sources: Sequence[tuple[str, Path | Sequence[Any]]], options: ReadOptions
+) -> Iterator[None]:
+    """Replace a RecursionError in the block, or an error caused by one, if a record is nested very deeply.
+
+    Records are measured only then, so the check costs nothing, and a deep field that is not used is harmless.
+    """
+    try:
+        yield
+    except (RecursionError, LogError) as error:
+        if isinstance(error, RecursionError) or isinstance(error.__cause__, RecursionError):
+            for name, source in sources:
+                for line, record in Log(name, source, options).read():
+                    if _is_too_deep(record):
+                        problem = f"the record is nested too deeply (over {_MAX_DEPTH} levels)"
+                        fix = "flatten its values, or leave them out in a mapping"
+                        raise LogError(f"{name}, line {line:,}: {problem}; {fix}") from None
+        raise
+
+
+def _is_too_deep(record: Any) -> bool:
+    level = [record]
+    for _ in range(_MAX_DEPTH):
+        containers = {id(value): value for value in level if isinstance(value, dict | list | tuple)}.values()
+        level = [part for one in containers for part in (one.values() if isinstance(one, dict) else one)]
+        if not level:
+            return False
+    return True
 
 
 def _join_objects(lines: Iterator[tuple[int, str]]) -> Iterator[tuple[int, str]]:

@@ -148,7 +148,7 @@ def get_item(container: Any, logged: Any) -> Any:
         return next((value for name, value in container.items() if matches(name, logged)), MISSING)
     if not (isinstance(container, list | tuple) and re.fullmatch(r"-?\d{1,18}", logged)):
         raise LogError(
-            f"{describe(container)} has no item [{logged}]; only tables, lists and tuples have items"
+            f"{describe(container)} has no item [{abridge(logged)}]; only tables, lists and tuples have items"
         )
     return container[int(logged)] if -len(container) <= int(logged) < len(container) else MISSING
 
@@ -160,11 +160,21 @@ def describe_record(record: Any) -> str:
     return shorten(json.dumps(record, ensure_ascii=False, default=repr, skipkeys=True), 3 * _MAX_WIDTH)
 
 
+def abridge(text: object) -> str:
+    """Return a name or other text from a log or a story, shortened for a message."""
+    return shorten(str(text), _MAX_WIDTH)
+
+
+def quote(value: object) -> str:
+    """Return the `repr` of a value from a log or a story, shortened for a message."""
+    return abridge(repr(value))
+
+
 def describe(value: Any) -> str:
     """Format a value of a model or a log for a message."""
     if callable(value) and not isinstance(value, type):
         return "a value that passes the mapping's test"
     if isinstance(value, Mapping) and "type" in value:
         fields = ", ".join(f"{name}={describe(part)}" for name, part in value.items() if name != "type")
-        return f"{getattr(value['type'], '__name__', value['type'])}({fields})"
+        return shorten(f"{getattr(value['type'], '__name__', value['type'])}({fields})", 3 * _MAX_WIDTH)
     return shorten("..." if value is ... else format_value(value), _MAX_WIDTH)

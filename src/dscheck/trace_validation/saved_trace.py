@@ -10,7 +10,7 @@ from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.replay import read_saved_trace
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.trace_validation.interpreter import SavedStep
-from dscheck.trace_validation.readings import LogError, Reading, Start
+from dscheck.trace_validation.readings import LogError, Start
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -44,7 +44,7 @@ def list_trace_records(trace: Trace, params: Mapping[str, Any]) -> Iterator[Trac
         yield TraceRecord(step, variables, frozenset(messages), params)
 
 
-def read_trace_record(model: Model, variables: Variables, record: TraceRecord) -> Reading | Start:
+def read_trace_record(model: Model, variables: Variables, record: TraceRecord) -> SavedStep | Start:
     """Return the reading of a record. Variables and parameters that the model lacks are ignored."""
     params = {name: value for name, value in record.params.items() if name in model.params}
     if params.items() - model.params.items():
@@ -56,7 +56,7 @@ def read_trace_record(model: Model, variables: Variables, record: TraceRecord) -
     }
     facts["in_flight"] = record.in_flight
     if record.step is None:
-        return Reading(after=facts)
+        return SavedStep(after=facts)
     return SavedStep(record.step.label, choices=record.step.chosen, after=facts)
 
 

@@ -15,7 +15,7 @@ from dscheck.checker.rules import faults
 from dscheck.checker.rules.instances import Instance, fixed_steps
 from dscheck.common.spelling import suggest
 from dscheck.trace_validation.execution import Context, Execution
-from dscheck.trace_validation.matching import matches
+from dscheck.trace_validation.matching import matches, quote
 from dscheck.trace_validation.readings import LogError
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ def list_step_names(model: Model) -> list[str]:
 def describe_unknown_step(model: Model, name: str) -> str:
     if name in _BUDGETS:
         return f'{model} has no fault {name}; declare it with budget("{_BUDGETS[name]}", 0)'
-    return f"{model} has no step {name!r}. {suggest(name, list_step_names(model))}"
+    return f"{model} has no step {quote(name)}. {suggest(name, list_step_names(model))}"
 
 
 def fits_label(label: str, text: str) -> bool:
@@ -155,7 +155,9 @@ class Steps:
         parameters = self.list_parameters(name)
         if isinstance(args, Mapping):
             for unknown in args.keys() - parameters:
-                raise LogError(f"{name} has no parameter {unknown!r}. {suggest(str(unknown), parameters)}")
+                raise LogError(
+                    f"{name} has no parameter {quote(unknown)}. {suggest(str(unknown), parameters)}"
+                )
             return [args.get(parameter, ...) for parameter in parameters]
         if not isinstance(args, list | tuple):
             args = [args]
@@ -174,7 +176,7 @@ class Steps:
         """Return the classes that a message pattern may mean. Raises LogError for unknown names."""
         if not isinstance(pattern, dict) or not isinstance(pattern.get("type", ""), (str, type)):
             raise LogError(
-                f'{pattern!r} is not a message; write its type and fields: {{"type": "Vote", "term": 2}}'
+                f'{quote(pattern)} is not a message; write its type and fields: {{"type": "Vote", "term": 2}}'
             )
         signature_ = (pattern.get("type"), *pattern)
         if (classes := self._patterns.get(signature_)) is None:
@@ -194,13 +196,13 @@ class Steps:
             if not classes:
                 known = [cls.__name__ for cls in self.message_classes]
                 typed = getattr(pattern["type"], "__name__", pattern["type"])
-                raise LogError(f"{self._model} has no message {typed!r}. {suggest(typed, known)}")
+                raise LogError(f"{self._model} has no message {quote(typed)}. {suggest(typed, known)}")
         for path in pattern.keys() - {"type"}:
             name = path[4:-1] if path.startswith("len(") else path
             available = sorted({field for cls in classes for field in names[cls]})
             classes = [cls for cls in classes if name in names[cls] or hasattr(cls, name)]
             if not classes:
-                raise LogError(f"the message has no field {name!r}. {suggest(name, available)}")
+                raise LogError(f"the message has no field {quote(name)}. {suggest(name, available)}")
             self.compared.update((cls, name) for cls in classes)
         return classes
 

@@ -33,6 +33,7 @@ from dscheck.common.resources import default_memory, default_workers
 from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.follower import follow_logs
 from dscheck.trace_validation.labels import find_mistake
+from dscheck.trace_validation.matching import abridge, quote
 from dscheck.trace_validation.readings import LogError, Reading
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation
@@ -62,7 +63,7 @@ class StoryStep(NamedTuple):
     """Whether other steps may come before it."""
 
     def __str__(self) -> str:
-        return f"{self.label} chose {self.chosen}" if self.chosen else self.label
+        return abridge(f"{self.label} chose {self.chosen}" if self.chosen else self.label)
 
 
 def parse_story(text: str) -> list[StoryStep]:
@@ -79,7 +80,9 @@ def parse_story(text: str) -> list[StoryStep]:
             follows_gap = False
         current, follows_gap = "", follows_gap or token in ("...", "…")
     if depth:
-        raise DscheckError(f"the story has unbalanced parentheses in {current.removesuffix(';').strip()!r}")
+        raise DscheckError(
+            f"the story has unbalanced parentheses in {quote(current.removesuffix(';').strip())}"
+        )
     if not steps:
         raise DscheckError("the story has no steps; write, for example, 'timeout(s1) ... become_leader(s1)'")
     return steps
@@ -278,7 +281,7 @@ def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Bu
             prefix + followed.reasons[0],
             *(text for text in followed.reasons[1:] if " changed " not in text),
         ]
-    cause = f"cannot choose {step.chosen}, or " * bool(step.chosen)
-    return [
-        f"{prefix}{step.label} {cause}is beyond a bound or a fault budget, or needs a loss or a duplicate"
-    ]
+    cause = "is beyond a bound or a fault budget, or needs a loss or a duplicate"
+    if step.chosen:
+        cause = f"cannot choose {abridge(step.chosen)}, or {cause}"
+    return [f"{prefix}{abridge(step.label)} {cause}"]
