@@ -3,13 +3,13 @@
 Tests run in one process per core; files named on the command line run in this process, for debuggers.
 Without `--thorough`, a run tries a tenth of the generated examples, one case in N of a test marked
 `sampled(N)`, and no test marked `slow`, `server` or `cluster`.
+A test that is named by its node id always runs.
 
 Hypothesis generates the same examples in every run, so a failure is reproducible.  To look for new ones:
 
     HYPOTHESIS_PROFILE=search pytest tests/differential/test_random_models.py
 
-Another version of Hypothesis generates other examples, so `.ci/run` pins it. Some examples take long: a test
-skips its remaining ones after `MAX_CPU_SECONDS`, and the summary says so.
+Another version of Hypothesis generates other examples, so the extra `test` pins it.
 pytest-timeout ends a test that hangs.
 """
 
@@ -19,12 +19,8 @@ import gc
 import os
 import signal
 from collections import Counter
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
-from functools import wraps
-from itertools import chain
+from collections.abc import Iterator
 from pathlib import Path
-from time import process_time
 from typing import Any
 
 import pytest
@@ -48,14 +44,14 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 os.environ["DSCHECK_PROGRESS"] = "0"
 """On a busy machine any search may last long enough to print progress, which would change its output."""
 
-MAX_CPU_SECONDS = float("inf") if "HYPOTHESIS_PROFILE" in os.environ else 40.0
-"""The CPU time after which a test skips its remaining examples."""
-
 THOROUGH_ONLY = ("slow", "server", "cluster")
-"""The markers of tests that are skipped without --thorough."""
+"""The markers of tests that are deselected without --thorough."""
 
-SKIPPED_EXAMPLES = "skipped examples"
-"""The name of the report property that records how many examples a test skipped."""
+DESELECTED = pytest.StashKey[int]()
+"""The number of tests that were deselected because they need --thorough."""
+
+GARBAGE_THRESHOLD = 10_000
+"""Allocations between two runs of the garbage collector. Python 3.11 has 700."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -67,24 +63,54 @@ def pytest_configure(config: pytest.Config) -> None:
     settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", profile))
 
 
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Iterator[None]:
+    """Keep the garbage collector from scanning the imported objects, which takes a third of this phase."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.set_threshold(GARBAGE_THRESHOLD)
+        gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
+    """Deselect the tests that need --thorough. They are sampled before `-k` applies, and counted after it."""
     if config.getoption("thorough"):
-        return
+        return (yield)
+    unwanted = {item for item in iter_thorough_only(items) if not is_named(item, config)}
+    result = yield
+    deselected = [item for item in items if item in unwanted]
+    items[:] = [item for item in items if item not in unwanted]
+    config.hook.pytest_deselected(items=deselected)
+    config.stash[DESELECTED] = len(deselected)
+    return result
+
+
+def iter_thorough_only(items: list[pytest.Item]) -> Iterator[pytest.Item]:
     cases: Counter[str] = Counter()
     for item in items:
-        marks = [name for name in THOROUGH_ONLY if item.get_closest_marker(name)]
-        if not marks and (sampled := item.get_closest_marker("sampled")):
+        if any(item.get_closest_marker(name) for name in THOROUGH_ONLY):
+            yield item
+        elif sampled := item.get_closest_marker("sampled"):
             test = item.nodeid.partition("[")[0]
-            marks = ["sampled"] if cases[test] % sampled.args[0] else []
+            if cases[test] % sampled.args[0]:
+                yield item
             cases[test] += 1
-        if marks:
-            item.add_marker(pytest.mark.skip(reason=f"marked {marks[0]}: `pytest --thorough` runs it"))
 
 
-def pytest_collection_finish() -> None:
-    """Freeze the imported objects, so that the garbage collector does not scan them repeatedly."""
-    gc.collect()
-    gc.freeze()
+def is_named(item: pytest.Item, config: pytest.Config) -> bool:
+    """Return whether the command line has the node id of the test, or of its function or class."""
+    name = item.nodeid.partition("::")[2]
+    for argument in config.args:
+        file, _, wanted = argument.partition("::")
+        is_selected = wanted and (name == wanted or name.startswith((f"{wanted}[", f"{wanted}::")))
+        if is_selected and item.path.samefile(config.invocation_params.dir / file):
+            return True
+    return False
 
 
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
@@ -93,56 +119,22 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
     return 0 if are_files or config.option.trace or config.option.capture == "no" else None
 
 
-@dataclass
-class ExampleBudget:
-    """Limits the CPU time that a Hypothesis test spends on examples."""
-
-    started: float = field(default_factory=process_time)
-    tried: int = 0
-    skipped: int = 0
-    has_failed: bool = False
-    """After a failure no example is skipped, because Hypothesis must reproduce and shrink it."""
-
-    def wrap(self, test: Callable[..., None]) -> Callable[..., None]:
-        """Wrap a test so that it skips examples once the time is used up."""
-
-        @wraps(test)
-        def attempt(*args: Any, **kwargs: Any) -> None:
-            if process_time() - self.started > MAX_CPU_SECONDS and not self.has_failed:
-                self.skipped += 1
-                return
-            self.tried += 1
-            try:
-                test(*args, **kwargs)
-            except Exception:
-                self.has_failed = True
-                raise
-
-        return attempt
+@pytest.hookimpl(optionalhook=True)
+def pytest_testnodedown(node: Any) -> None:
+    """Receive the number of deselected tests from a worker. All workers collect the same tests."""
+    if count := getattr(node, "workeroutput", {}).get("deselected"):
+        node.config.stash[DESELECTED] = count
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
-    if not getattr(getattr(item, "obj", None), "is_hypothesis_test", False):
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_sessionfinish(session: pytest.Session) -> Iterator[None]:
+    """End the output with the number of tests that need --thorough."""
+    config, count = session.config, session.config.stash.get(DESELECTED, 0)
+    if hasattr(config, "workeroutput"):
+        config.workeroutput["deselected"] = count
         return (yield)
-    budget = ExampleBudget()
-    handle = item.obj.hypothesis
-    test = handle.inner_test
-    handle.inner_test = budget.wrap(test)
-    try:
-        return (yield)
-    finally:
-        handle.inner_test = test
-        if budget.skipped:  # sent in the test's report, which also reaches us from a worker
-            text = f"on {budget.tried} examples, and skipped {budget.skipped} more"
-            item.user_properties.append((SKIPPED_EXAMPLES, text))
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    for report in chain.from_iterable(terminalreporter.stats.values()):
-        if getattr(report, "when", "") == "call":
-            for name, text in report.user_properties:
-                if name == SKIPPED_EXAMPLES:
-                    terminalreporter.write_line(f"{report.nodeid} ran for {MAX_CPU_SECONDS:.0f} s {text}")
-    if settings().max_examples < settings.get_profile("thorough").max_examples:
-        terminalreporter.write_line("This was the quick selection; `pytest --thorough` runs every test.")
+    result = yield
+    if count and (reporter := config.pluginmanager.get_plugin("terminalreporter")):
+        tests = "1 more test" if count == 1 else f"{count:,} more tests"
+        reporter.write_line(f"This was the quick selection; `pytest --thorough` runs {tests}.")
+    return result

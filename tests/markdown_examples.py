@@ -74,7 +74,8 @@ def importing_from(folder: Path) -> Iterator[None]:
 def find_modules_in(folder: Path) -> dict[str, ModuleType]:
     """Return the modules that were imported from a folder, by name."""
     files = [(name, getattr(module, "__file__", None) or "/") for name, module in sys.modules.items()]
-    return {name: sys.modules[name] for name, file in files if folder in Path(file).parents}
+    prefix = f"{folder}{os.sep}"
+    return {name: sys.modules[name] for name, file in files if file.startswith(prefix)}
 
 
 def parse_commands(block: Block) -> Iterator[Command]:

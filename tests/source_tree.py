@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import os
 import re
 from collections import Counter
 from collections.abc import Iterator
@@ -20,18 +21,20 @@ Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 
 def list_files(suffix: str, *folders: str) -> list[Path]:
     """Return the files with this suffix under the folders (default: all), except generated ones."""
-    paths = (path for folder in folders or [""] for path in (ROOT / folder).rglob(f"*{suffix}"))
-    return sorted(p for p in paths if p.is_file() and not is_untracked(p) and not is_under_symlink(p))
+    paths = (path for folder in folders or [""] for path in iter_files(ROOT / folder))
+    return sorted(path for path in paths if path.name.endswith(suffix))
 
 
-def is_untracked(path: Path) -> bool:
-    parts = path.relative_to(ROOT).parts
-    return any(part in UNTRACKED or part.endswith(("_cache", ".egg-info")) for part in parts)
-
-
-def is_under_symlink(path: Path) -> bool:
-    """Return whether the path goes through a symlink, so that it duplicates another path."""
-    return any(parent.is_symlink() for parent in [path, *path.parents])
+def iter_files(folder: Path) -> Iterator[Path]:
+    """Yield the files under a folder, without entering generated folders or following symlinks."""
+    with os.scandir(folder) as entries:
+        for entry in entries:
+            if entry.name in UNTRACKED or entry.name.endswith(("_cache", ".egg-info")) or entry.is_symlink():
+                continue
+            if entry.is_dir():
+                yield from iter_files(Path(entry))
+            elif entry.is_file():
+                yield Path(entry)
 
 
 @cache

@@ -160,13 +160,9 @@ def test_the_checkers_are_independent() -> None:
 
 
 def test_modules_have_docstrings() -> None:
-    assert_no_violations(
-        [
-            format_location(path, 1)
-            for path in list_modules().values()
-            if not ast.get_docstring(parse_file(path))
-        ]
-    )
+    start = re.compile(r'(#.*\n|\n)*r?"""\s*[^\s"]')
+    texts = {path: path.read_text("utf-8") for path in list_modules().values()}
+    assert_no_violations([format_location(path, 1) for path, text in texts.items() if not start.match(text)])
 
 
 @cache

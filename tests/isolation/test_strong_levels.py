@@ -35,7 +35,9 @@ def assert_matches_oracle(history: History) -> None:
 
 
 @pytest.mark.sampled(2)
-@pytest.mark.parametrize(("transactions", "operations"), [(2, 1), (3, 1), (2, 2)])
+@pytest.mark.parametrize(
+    ("transactions", "operations"), [(2, 1), (3, 1), pytest.param(2, 2, marks=pytest.mark.slow)]
+)
 def test_all_small_histories_match_the_oracle(transactions: int, operations: int) -> None:
     for history in subsample(all_histories(transactions, operations)):
         assert_matches_oracle(history)

@@ -48,7 +48,7 @@ def test_linearizability_agrees_with_brute_force(name: str) -> None:
 
 
 @pytest.mark.sampled(15)
-@pytest.mark.parametrize("name", MENUS)
+@pytest.mark.parametrize("name", sorted(MENUS, key=lambda name: name == "register"))  # it takes longest
 def test_sequential_consistency_agrees_with_brute_force(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))
     table = TransitionTable(spec)

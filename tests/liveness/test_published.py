@@ -48,9 +48,9 @@ from liveness.token_ring import TokenRing
 @pytest.mark.parametrize(
     ("model", "states", "broken"),
     [
-        (DijkstraMutex, 90_882, {"starvation_free"}),
+        pytest.param(DijkstraMutex, 90_882, {"starvation_free"}, marks=pytest.mark.slow),
         (DiningPhilosophers, 67, set()),
-        (ReadersWriters, 21_527, set()),
+        pytest.param(ReadersWriters, 21_527, set(), marks=pytest.mark.slow),
         (SimpleAllocator, 400, set()),
         (WeakAllocator, 400, {"obtains", "is_satisfied"}),
         (HoldingClients, 400, {"obtains", "is_satisfied"}),

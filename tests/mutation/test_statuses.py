@@ -97,6 +97,7 @@ def test_exception_and_endless_loop_are_not_credited_to_a_property() -> None:
     assert not any("- 1`" in mutant.mutation.description for mutant in report.mutants), "a tuple is no number"
 
 
+@pytest.mark.slow
 def test_cut_search_is_undecided() -> None:
     report = check(Counting)
     mutant = find(report, "without `require(self.n < self.top)`")

@@ -15,7 +15,12 @@ from ladder_models import Ladder
 
 CHECKS = pytest.mark.parametrize(
     ("check", "options"),
-    [(explore, {}), (explore, {"engine": "symbolic"}), (explore, {"engine": "auto"}), (prove, {})],
+    [
+        (explore, {}),
+        (explore, {"engine": "symbolic"}),
+        pytest.param(explore, {"engine": "auto"}, marks=pytest.mark.slow),
+        (prove, {}),
+    ],
     ids=["explicit", "symbolic", "auto", "prove"],
 )
 

@@ -74,6 +74,7 @@ def test_progress_reports_all_counters() -> None:
     }
 
 
+@pytest.mark.slow
 def test_the_number_of_workers_changes_nothing() -> None:
     results = [explore(Greets(climbers=2), workers=workers).to_json() for workers in (1, 2, 4)]
     for result in results:

@@ -82,7 +82,9 @@ def _find_problem(file: Path, inputs: Iterable[Path]) -> str:
         return f"there is no folder {file.parent}"
     if is_stream(file):
         return ""
-    input_ids = set(_iter_file_ids([*inputs, *_iter_imported_files()]))
+    input_ids = set(_iter_file_ids(inputs))
+    if file.exists():
+        input_ids.update(_iter_imported_file_ids())
     if not input_ids.isdisjoint(_iter_file_ids([file, *file.resolve().parents], recursive=False)):
         return f"{file} is an input; write to another file"
     if file.exists() and file.resolve().suffix == ".py":  # it may be imported later
@@ -105,9 +107,14 @@ def _iter_file_ids(paths: Iterable[Path], *, recursive: bool = True) -> Iterator
             yield from _iter_file_ids(path.rglob("*"), recursive=False)
 
 
-def _iter_imported_files() -> Iterator[Path]:
-    files = (getattr(module, "__file__", None) for module in list(sys.modules.values()))
-    return (Path(file) for file in files if isinstance(file, str))
+def _iter_imported_file_ids() -> Iterator[FileId]:
+    for module in list(sys.modules.values()):
+        if isinstance(file := getattr(module, "__file__", None), str):
+            try:
+                status = os.stat(file)  # there are thousands, for which `Path` is slow
+            except OSError:
+                continue
+            yield status.st_dev, status.st_ino
 
 
 def write_text(file: Path, text: str) -> None:
