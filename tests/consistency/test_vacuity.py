@@ -61,7 +61,7 @@ def test_failures_that_leave_nothing_to_check_are_undecided(datatype, outcome, t
     cases = {
         "no operation succeeded": [with_outcome(write, outcome), with_outcome(initial, outcome)],
         "no read succeeded": [write, with_outcome(initial, outcome)],
-        "no write succeeded": [with_outcome(write, outcome), initial],
+        "no write succeeded": [initial, with_outcome(write, outcome)],
         "no read succeeded after a write of its key": [initial, write, with_outcome(initial, outcome)],
     }
     for reason, operations in cases.items():
@@ -79,9 +79,24 @@ def test_a_write_that_timed_out_counts_once_it_was_seen(datatype, tmp_path):
     assert verify(save_history(tmp_path, [with_outcome(write, "info"), seen]), model=datatype)
 
 
-def test_a_violation_needs_no_successful_write(tmp_path):
-    result = verify(save_history(tmp_path, [op("write", 1, outcome="fail"), op("read", None, 1)]))
-    assert result.verdict is Verdict.VIOLATED
+@pytest.mark.parametrize("datatype", PAIRS)
+def test_a_read_after_a_failed_write_tests_the_rollback(datatype, tmp_path):
+    write, seen, initial = PAIRS[datatype]
+    failed, unknown = with_outcome(write, "fail"), with_outcome(write, "info")
+    assert verify(save_history(tmp_path, [failed, seen]), model=datatype).verdict is Verdict.VIOLATED
+    assert verify(save_history(tmp_path, [failed, initial]), model=datatype).verdict is Verdict.HOLDS
+    assert verify(save_history(tmp_path, [unknown, initial]), model=datatype).verdict is Verdict.UNDECIDED
+
+
+def test_a_failed_write_is_tested_only_by_a_read_of_its_key(tmp_path):
+    operations = [op("write", 1, outcome="fail") | {"key": "x"}, op("read") | {"key": "y"}]
+    assert verify(save_history(tmp_path, operations)).verdict is Verdict.UNDECIDED
+
+
+def test_a_failed_transaction_without_writes_is_no_rollback(tmp_path):
+    operations = [op([["r", "x", None]], outcome="fail"), op([["r", "x", None]])]
+    operations.insert(0, op([["w", "x", 1]], outcome="info"))
+    assert verify(save_history(tmp_path, operations)).verdict is Verdict.UNDECIDED
 
 
 @pytest.mark.parametrize("operations", [[], [op("write", 1), op("write", 2)]], ids=["empty", "write-only"])
@@ -108,10 +123,10 @@ class Seat(Specification):
 def test_detects_vacuity_for_a_user_specification(pure, outcome, tmp_path, monkeypatch):
     monkeypatch.setattr(Seat, "pure", pure)
     book, free, taken = op("book", "ann"), op("look", None, "free"), op("look", None, "ann")
-    assert (
-        verify(save_history(tmp_path, [with_outcome(book, outcome), free]), model=Seat()).verdict
-        is Verdict.UNDECIDED
-    )
+    rollback = verify(save_history(tmp_path, [with_outcome(book, outcome), free]), model=Seat())
+    assert rollback.verdict is (Verdict.HOLDS if outcome == "fail" else Verdict.UNDECIDED)
+    for untested in ([free, with_outcome(book, outcome)], [with_outcome(free, outcome), book]):
+        assert verify(save_history(tmp_path, untested), model=Seat()).verdict is Verdict.UNDECIDED
     assert (
         verify(save_history(tmp_path, [book, with_outcome(free, outcome)]), model=Seat()).verdict
         is Verdict.UNDECIDED

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field, fields, replace
 from typing import Final, NamedTuple
 
@@ -17,7 +18,7 @@ from dscheck.consistency.level_result import LevelResult
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, SCAN, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.catalogue import SPECIFICATIONS
-from dscheck.specifications.specification import Specification
+from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
 
 Rows = npt.NDArray[np.bool_]
 Check = Callable[[History], Iterable[LevelResult]]
@@ -29,6 +30,7 @@ _WRITES: Final = (
 """The functions of the built-in data types that add data for others to observe."""
 _SAMPLE_RADIUS: Final = 500
 """The number of operations on each side of a history's midpoint that are examined first."""
+_MAX_ROLLBACK_TRIALS: Final = 100
 _REMEDY: Final = "find out why the operations failed or timed out, and record again"
 
 
@@ -40,7 +42,7 @@ class Activity:
     has_failures: bool = False
     """Whether some operation failed or timed out."""
     is_tested: bool = False
-    """Whether a successful read follows a write that is known to have taken effect.
+    """Whether a successful read follows a write that is known to have taken effect, or to have failed.
 
     If so, the fields below are irrelevant and may be unset.
     """
@@ -170,10 +172,10 @@ def _measure_accesses(history: History, datatype: str, check: Check, left_out: R
     sample = _list_accesses(
         history, datatype, slice(max(middle - _SAMPLE_RADIUS, 0), middle + _SAMPLE_RADIUS), left_out
     )
-    if _reads_a_confirmed_write(history, sample):
+    if _reads_after_definite_write(history, sample):
         return Activity(is_tested=True)  # the usual case, at a cost that does not grow with the history
     accesses = _list_accesses(history, datatype, slice(0, len(history)), left_out)
-    if _reads_a_confirmed_write(history, accesses):
+    if _reads_after_definite_write(history, accesses):
         return Activity(is_tested=True)
     outcome = history.outcome[accesses.row]
     ok, writes = outcome == OK, accesses.writes
@@ -193,10 +195,11 @@ def _measure_accesses(history: History, datatype: str, check: Check, left_out: R
     return activity
 
 
-def _reads_a_confirmed_write(history: History, accesses: _Accesses) -> bool:
-    """Whether a successful read follows a successful write of its key."""
-    ok = history.outcome[accesses.row] == OK
-    return bool((_mark_after_write(history, accesses, accesses.writes & ok) & accesses.reads & ok).any())
+def _reads_after_definite_write(history: History, accesses: _Accesses) -> bool:
+    """Whether a successful read follows a write of its key that it must see, or that it must not see."""
+    outcome = history.outcome[accesses.row]
+    follows = _mark_after_write(history, accesses, accesses.writes & (outcome != INFO))
+    return bool((follows & accesses.reads & (outcome == OK)).any())
 
 
 def _mark_after_write(history: History, accesses: _Accesses, writes: Rows) -> Rows:
@@ -231,8 +234,35 @@ def _measure_functions(history: History, specification: Specification, check: Ch
     may_write = bool(succeeded - set(specification.pure))
     is_tested = may_write and (len(succeeded) > 1 or _has_results(history, *succeeded))
     if succeeded and not is_tested:
-        is_tested = _were_observed(history, ~history.calls(*succeeded), check)
+        is_tested = _tests_a_rollback(history, specification) or _were_observed(
+            history, ~history.calls(*succeeded), check
+        )
     return Activity(is_tested=is_tested, succeeded=succeeded, called=called)
+
+
+def _tests_a_rollback(history: History, specification: Specification) -> bool:
+    """Whether a successful call would be impossible if a failed call before it had taken effect."""
+    ok = history.outcome == OK
+    failed = np.flatnonzero((history.outcome == FAIL) & ~history.calls(*specification.pure))
+    for row in failed[:_MAX_ROLLBACK_TRIALS].tolist():
+        later = ok & (history.returned > history.invoked[row]) if history.ordered_in_time else ok
+        later = later & (history.key == history.key[row]) if specification.keyed else later
+        with suppress(Exception):  # `step` need not accept the arguments of a failed call
+            after = specification.step(specification.initial(), build_call(history, row, specification))
+            states = after.states if isinstance(after, OneOf) else () if after is REFUSED else (after,)
+            for other in np.flatnonzero(later)[:_MAX_ROLLBACK_TRIALS].tolist():
+                call = build_call(history, other, specification)
+                if any(specification.step(state, call) in (REFUSED, OneOf(())) for state in states):
+                    return True
+    return False
+
+
+def build_call(history: History, row: int, specification: Specification) -> Call:
+    """Return an operation in the form that `step` takes."""
+    operation = history.operation(row)
+    result = operation.result if operation.outcome == "ok" else UNKNOWN
+    process = operation.process if specification.knows_processes else None
+    return Call(operation.function, operation.argument, result, process)
 
 
 def _were_observed(history: History, writes: Rows, check: Check) -> bool:
