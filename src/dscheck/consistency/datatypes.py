@@ -17,6 +17,7 @@ from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.implicit_keys import infer_keys
 from dscheck.consistency.initial_values import apply_initial_value
 from dscheck.consistency.locks import has_tokens, warn_of_foreign_release
+from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name, canonical
@@ -108,9 +109,9 @@ def _detect_name(history: History) -> str:
             next((name for name in candidates if _accepts_initial(name, initial)), candidates[0]),
             used,
         )
-    hint_note = f"; the format declares {hint!r}" if hint else ""
+    found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")
     raise DscheckError(
-        f"{history.name} has the functions {', '.join(sorted(used)) or 'none'}{hint_note}: no data type is "
+        f"{history.name} has the functions {shorten_input(found)}: no data type is "
         f"recognised. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, or name the "
         f"data type with {format_option('model')}. It can be your own class, as in ./mine.py:Mine, or one "
         f"of {', '.join(SPECIFICATIONS)}"

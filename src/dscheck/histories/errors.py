@@ -7,9 +7,18 @@ from pathlib import Path
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
 from dscheck.common.option_names import current_formatter
 
 _OPTION: Final = re.compile(r"\{(\w+)=([^{}]*)\}")
+_MAX_WORD_CHARS: Final = 200
+_MAX_TEXT_CHARS: Final = 600
+_LONG_WORD: Final = re.compile(rf"\S{{{_MAX_WORD_CHARS},}}")
+
+
+def shorten_input(text: str) -> str:
+    """Shorten a text that quotes the input, which may be of any length."""
+    return shorten(_LONG_WORD.sub(lambda word: shorten(word[0], _MAX_WORD_CHARS), text), _MAX_TEXT_CHARS)
 
 
 class HistoryError(DscheckError):
@@ -44,10 +53,12 @@ class HistoryError(DscheckError):
         location = [] if self.file is None else [self.file]
         location += [] if self.line is None else [f"line {self.line:,}"]
         location += [] if self.byte is None else [f"byte {self.byte:,}"]
-        text = f"{', '.join(location)}: {self.problem}" if location else self.problem
+        problem = shorten_input(self.problem)
+        text = f"{', '.join(location)}: {problem}" if location else problem
         if not self.fix:
             return text
-        return f"{text}; {_OPTION.sub(lambda match: self.format_option(match[1], match[2]), self.fix)}"
+        fix = _OPTION.sub(lambda match: self.format_option(match[1], match[2]), self.fix)
+        return f"{text}; {shorten_input(fix)}"
 
 
 class WrongOption(HistoryError):  # noqa: N818 - it names what is invalid

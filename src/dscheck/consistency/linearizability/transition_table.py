@@ -132,8 +132,8 @@ class TransitionTable:
             unknown = {names[function] for function, _, _, _ in classes} - supported
             if unknown:
                 raise DscheckError(
-                    f"{history.name} has the functions {', '.join(sorted(unknown))}, which the specification "
-                    f"{self._name} lacks; it has {', '.join(self.specification.functions)}"
+                    f"{history.name} has the functions {shorten(', '.join(sorted(unknown)), 400)}, which the "
+                    f"specification {self._name} lacks; it has {', '.join(self.specification.functions)}"
                 )
         numbers = []
         for index, (function, argument, result, has_result) in enumerate(classes):

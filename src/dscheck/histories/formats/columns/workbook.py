@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from datetime import date, time
 from importlib import import_module
 from itertools import chain, islice
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
+from xml.parsers import expat
 
 from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError, WrongOption
@@ -20,12 +21,20 @@ from dscheck.histories.normalize.archives import ZIP_MAGIC, check_zip, is_workbo
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.rows import Row, Rows, collect_rows, is_header
 
+if TYPE_CHECKING:
+    from zipfile import ZipFile
+
 NAME: Final = "xlsx"
 SUMMARY: Final = "a sheet of an Excel workbook, with columns as for csv"
 
 _MAX_TITLE_ROWS: Final = 100
 _MAX_EXACT_NUMBER: Final = 2**53
 """A spreadsheet stores every number as a 64-bit float."""
+_LAST_ROW: Final = 1 << 20
+_LAST_COLUMN: Final = 1 << 14
+_MAX_DEPTH: Final = 100
+_ALLOWED_GAPS: Final = 1 << 22
+_ALLOWED_GAPS_PER_CELL: Final = 50
 
 
 class _RoundedNumber(str):
@@ -54,6 +63,7 @@ def load_rows(
     mapping, report = parse_mapping(columns), Report(path)
     with open_zip(path) as archive:
         check_zip(archive, path)
+        _check_shape(archive, path)
     with _open_workbook(path, data_only=True) as values, _open_workbook(path, data_only=False) as formulas:
         names = [sheet.title for sheet in values.worksheets]
         name = _choose_sheet(values, names, mapping, table)
@@ -75,6 +85,54 @@ def load_rows(
         result = collect_rows(headers, start[:index], padded, mapping, report)
         _check_cells(result, formulas[name], mapping)
     return result
+
+
+def _check_shape(archive: ZipFile, path: Path) -> None:
+    """Raise HistoryError if a small workbook would take long to read: openpyxl fills in every gap."""
+    for member in archive.infolist():
+        parser, shape = expat.ParserCreate(namespace_separator=" "), _ShapeChecker(path, member.filename)
+        parser.StartElementHandler, parser.EndElementHandler = shape.enter, shape.leave
+        # pictures are not XML, and openpyxl reports damaged XML
+        with archive.open(member) as file, suppress(expat.ExpatError, ValueError, LookupError):
+            parser.ParseFile(file)
+
+
+class _ShapeChecker:
+    """Checks the nesting and the cell positions in one XML file of a workbook."""
+
+    def __init__(self, path: Path, member: str) -> None:
+        self._path, self._member = path, member
+        self._depth = self._column = self._cells = self._gaps = 0
+
+    def enter(self, tag: str, attributes: dict[str, str]) -> None:
+        self._depth += 1
+        if self._depth > _MAX_DEPTH:
+            raise self._make_error(f"is nested more than {_MAX_DEPTH} deep")
+        if tag.endswith("/main c"):
+            self._add_cell(attributes.get("r", ""))
+        elif tag.endswith("/main row"):
+            self._column = 0
+            if float(number := attributes.get("r", "0")) > _LAST_ROW:
+                raise self._make_error(f"has a row {number}, but a sheet ends at row {_LAST_ROW:,}")
+
+    def leave(self, _tag: str) -> None:
+        self._depth -= 1
+
+    def _add_cell(self, reference: str) -> None:
+        column = 0
+        for letter in reference.rstrip("0123456789").replace("$", "").upper()[:4]:
+            column = 26 * column + ord(letter) - ord("A") + 1
+        column = column or self._column + 1
+        if column > _LAST_COLUMN:
+            raise self._make_error(f"has a cell {reference or column}, but a sheet ends at column XFD")
+        self._gaps += max(column - self._column - 1, 0)
+        self._column, self._cells = column, self._cells + 1
+        if self._gaps > _ALLOWED_GAPS + _ALLOWED_GAPS_PER_CELL * self._cells:
+            problem = f"has many cells far to the right of the others, such as {reference}"
+            raise self._make_error(problem, "delete those columns, or save the sheet as CSV")
+
+    def _make_error(self, problem: str, fix: str = "save it again, or as CSV") -> HistoryError:
+        return HistoryError(f"{self._member} of the workbook {problem}", file=self._path, fix=fix)
 
 
 @contextmanager
