@@ -31,6 +31,7 @@ _MAX_ACCIDENTAL_SCORE: Final = 20
 _MAX_LISTED_FILES: Final = 3
 _JEPSEN_TEXT_FILE: Final = "history.txt"
 """The complete history in an old Jepsen folder, whose `jepsen.log` repeats it."""
+_BY_KEY_FOLDER: Final = "independent"
 _COMPRESSION_SUFFIXES: Final = (".gz", ".xz", ".bz2", ".zst")
 _MAGIC_BYTES: Final = 512
 
@@ -102,6 +103,19 @@ def split_history_files(paths: Sequence[Path], score: Scorer) -> tuple[Sequence[
     history in several formats, of which only the complete one is read. The other files of a `dscheck record`
     run are dropped without a warning.
     """
+    copies = _find_copies_by_key(paths)
+    used, others = _split_run([path for path in paths if path not in copies], score)
+    return used, [*others, *sorted(copies)]
+
+
+def _find_copies_by_key(paths: Sequence[Path]) -> set[Path]:
+    """Return the files in `independent/` beside a Jepsen history. They repeat its operations, key by key."""
+    names = ("history.edn", _JEPSEN_TEXT_FILE)
+    folders = {path.parent / _BY_KEY_FOLDER for path in paths if _strip_compression(path).name in names}
+    return {path for path in paths if not folders.isdisjoint(path.parents)}
+
+
+def _split_run(paths: Sequence[Path], score: Scorer) -> tuple[Sequence[Path], Sequence[Path]]:
     runs = [path.parent for path in paths if path.name == _RUN_FILE]
     jepsen_runs = sorted({path.parent for path in paths if _strip_compression(path).name == "history.edn"})
     for folders in (runs, jepsen_runs):
@@ -133,11 +147,13 @@ def report_skipped_files(others: Sequence[Path], first_read: Path, score: Scorer
 
     Some may be other parts of the history.
     """
+    copies = _find_copies_by_key([first_read, *others])
     similar = [
         path
         for path in others
         if _strip_compression(path).suffix in (_strip_compression(first_read).suffix, *_TABLE_SUFFIXES)
         and path.name not in (_JEPSEN_TEXT_FILE, "results.edn")  # they repeat operations
+        and path not in copies
         and score(path) > _MAX_ACCIDENTAL_SCORE
     ]
     rest = [path for path in others if path not in similar]
