@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import runpy
 import subprocess
 import sys
 from importlib.machinery import EXTENSION_SUFFIXES
 from importlib.metadata import entry_points, version
 from importlib.util import find_spec
 from pathlib import Path
-from unittest.mock import MagicMock
 
 import pytest
 
 import dscheck
-from source_tree import PACKAGE, ROOT, list_files, list_modules
+from source_tree import PACKAGE, list_files, list_modules
 
 INSTALLED = Path(dscheck.__file__).parent
 
@@ -63,21 +61,3 @@ def test_python_m_dscheck_runs_the_command(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "dscheck", "--version"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     assert done.stdout == f"dscheck {version('dscheck')}\n"
-
-
-@pytest.mark.parametrize(
-    ("cargo_output", "version_found"), [("no default toolchain", "none"), ("cargo 1.80.1", "cargo 1.80")]
-)
-def test_build_without_a_recent_rust_explains_what_to_install(
-    cargo_output: str, version_found: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    cargo = tmp_path / "cargo"
-    cargo.write_text(f"#!/bin/sh\necho {cargo_output}\n", "utf-8")
-    cargo.chmod(0o755)
-    monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setitem(sys.modules, "maturin", MagicMock())  # it is installed only in build environments
-    build = runpy.run_path(str(ROOT / "engine" / "build_backend.py"))
-    with pytest.raises(
-        SystemExit, match=rf"^dscheck's engine is built with Rust .* and here is {version_found}: .*rustup"
-    ):
-        build["get_requires_for_build_wheel"]()

@@ -19,7 +19,7 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
-      - run: pip install '.[test]' && pytest
+      - run: python3 -m venv .venv && . .venv/bin/activate && pip install '.[test]' && pytest
 
   thorough:
     runs-on: ubuntu-24.04
