@@ -14,8 +14,8 @@ from trace_validation.locks import Dice, Lock, cycle
 
 MODEL = f"{Path(__file__).with_name('locks.py')}:Lock"
 TEXT = "".join(f"{json.dumps(record)}\n" for record in cycle("c1", 1))
-LONG = "x" * 20_000
-WORDS = "x y " * 5_000
+LONG = "x" * 4_000
+WORDS = "x y " * 1_000
 MAX_OUTPUT = 2_500
 ASK = {"action": "ask", "node": "c1"}
 
@@ -97,8 +97,8 @@ def list_records(text):
         {"event_name": f"ask({text})"},
         {"params": {text: 1}},
         {"params": {"clients": text}},
-        {**ASK, **{f"field{number}": 1 for number in range(2_000)}},
-        {**ASK, **{f"token{'_' * (number % 2)}{number}.Token": 1 for number in range(500)}},
+        {**ASK, **{f"field{number}": 1 for number in range(400)}},
+        {**ASK, **{f"token{'_' * (number % 2)}{number}.Token": 1 for number in range(100)}},
     ]
 
 

@@ -10,6 +10,8 @@ import re
 from pathlib import Path
 from typing import Final
 
+from dscheck.common.stored import MUTATION, PROOF, RESULT, SWEEP, VALIDATION, VERIFICATION, Format
+
 _HEAD_BYTES: Final = 1 << 20
 _STYLE: Final = rb"<style>[^<{]*:root \{ color-scheme: light dark; --paper:"
 
@@ -17,8 +19,10 @@ _PAGE: Final = rb'<!doctype html>\s*<html lang="en"><head>(<meta [^<]*|<title>[^
 _DOT_NODES: Final = rb' \{\s+node \[shape=box, style="rounded,filled", fillcolor=white, '
 
 
-def _json(schema: str) -> bytes:
-    return rb'\{\s*"schema": ?"dscheck\.%b/\d+"' % schema.encode()
+def _json(format: Format) -> bytes:
+    """Return the signature of a stored format in this or an earlier version, but not in a later one."""
+    versions = "|".join(map(str, range(1, format.version + 1)))
+    return rf'\{{\s*"schema": ?"dscheck\.{format.name}/({versions})"'.encode()
 
 
 def _page(rule: bytes) -> bytes:
@@ -38,11 +42,11 @@ _JUNIT: Final = rb'<\?xml [^<]*<testsuite name="dscheck '
 _REPORTS: Final = {
     "explore": {
         **_TRACES,
-        "json": _json("result"),
+        "json": _json(RESULT),
         "junit": _JUNIT,
         "sarif": rb'\{\s*"\$schema":[^{]*\{\s*"tool": ?\{\s*"driver": ?\{\s*"name": ?"dscheck"',
     },
-    "follow": {"json": _json("validation"), "html": _TRACES["html"], "itf": _TRACES["itf"], "junit": _JUNIT},
+    "follow": {"json": _json(VALIDATION), "html": _TRACES["html"], "itf": _TRACES["itf"], "junit": _JUNIT},
     "graph": {
         "svg": rb'<svg (?![^<]*class="sequence")[^<]*' + _STYLE,
         "dot": b"digraph states" + _DOT_NODES,
@@ -52,16 +56,16 @@ _REPORTS: Final = {
         "json": rb'\[\s*\{\s*"system": ?"[^"]*",\s*"level": ?"[^"]*",\s*"anomalies":|\[\]\n\Z',
         "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
     },
-    "mutate": {"json": _json("mutation"), "html": _page(b".survived {")},
-    "prove": {"json": _json("proof"), "html": _TRACES["html"]},
+    "mutate": {"json": _json(MUTATION), "html": _page(b".survived {")},
+    "prove": {"json": _json(PROOF), "html": _TRACES["html"]},
     "record": {"junit": _JUNIT},
     "replay": _TRACES,
     "stats": {
         "json": rb'\{\s*"name": ?"([^"\\]|\\.)*+",\s*"format": ?"[^"]*",\s*"operations": ?\d+,',
         "html": _page(b":root { --grid:"),
     },
-    "sweep": {"json": _json("sweep")},
-    "verify": {"json": _json("verification"), "html": _page(b":root { --wr:"), "junit": _JUNIT},
+    "sweep": {"json": _json(SWEEP)},
+    "verify": {"json": _json(VERIFICATION), "html": _page(b":root { --wr:"), "junit": _JUNIT},
 }
 """By command and output option.  No history begins like any of them."""
 
