@@ -245,6 +245,7 @@ def test_each_state_space_has_a_tla_and_a_stateright_model() -> None:
             assert re.search(r"^Spec == .*^Holds ==", module, re.MULTILINE | re.DOTALL)
 
 
+@pytest.mark.slow
 def test_output_of_the_dscheck_command_is_parsed() -> None:
     from benchmarks.explore import suite
     from benchmarks.explore.comparison import run_comparison

@@ -36,7 +36,7 @@ DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
 SLOW = {
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
     *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
-    *("first-log", "follow"),
+    *("first-log", "follow", "mutate"),
 }
 
 

@@ -213,6 +213,7 @@ def test_colours_respect_the_terminal_and_no_color(monkeypatch: pytest.MonkeyPat
     assert "\x1b[" not in dscheck(*args, color=True).output
 
 
+@pytest.mark.slow
 def test_no_progress_without_a_terminal() -> None:
     assert dscheck("explore", "raft", "--nodes", "5", "--time", "0.5").stderr == ""
 

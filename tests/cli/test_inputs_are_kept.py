@@ -106,6 +106,7 @@ def test_link_to_an_input_is_refused(
     assert "alias is an input" in refused.output
 
 
+@pytest.mark.slow
 def test_redirected_stdin_counts_as_an_input(here: Path) -> None:
     with (here / "run.jsonl").open() as run:
         process = popen("stats", "-", "--json", here / "run.jsonl", stdin=run.fileno())

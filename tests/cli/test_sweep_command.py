@@ -108,6 +108,7 @@ class Endless(dscheck.Model):
         assert file.read() == "mine\n"
 
 
+@pytest.mark.slow
 def test_terminated_search_is_not_stored(tmp_path: Path) -> None:
     model, cache = tmp_path / "ended.py", tmp_path / "kept"
     model.write_text("""

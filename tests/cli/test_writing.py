@@ -90,6 +90,7 @@ VERDICTS = {
 REDIRECTIONS = (">&-", "2>&-", ">&- 2>&- <&-", "2>/dev/full", "| true", "2>&1 | true")
 
 
+@pytest.mark.slow
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(("redirection", "command"), [*subsample(product(REDIRECTIONS, VERDICTS))])
 def test_closed_streams_do_not_change_the_exit_code(redirection: str, command: str) -> None:
@@ -100,6 +101,7 @@ def test_closed_streams_do_not_change_the_exit_code(redirection: str, command: s
     assert done.returncode == VERDICTS[command]
 
 
+@pytest.mark.slow
 def test_a_file_does_not_become_standard_output(tmp_path: Path) -> None:
     """If standard output is closed, the next file to be opened would take its descriptor."""
     run = f"{sys.executable} -m dscheck explore two_phase_commit --progress --json result.json >&- 2>&-"

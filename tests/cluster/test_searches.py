@@ -164,6 +164,7 @@ def test_a_worker_may_be_lost_at_any_point(model: str) -> None:
     assert time > 10
 
 
+@pytest.mark.slow
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("error", "message"),

@@ -10,8 +10,9 @@ import pytest
 from dscheck import DscheckError, verify
 from dscheck.histories.reading import read
 from histories.log_styles import IRRELEVANT, write_random_log
+from sampling import scale_count
 
-CASES = 250
+CASES = scale_count(500)
 
 
 @pytest.mark.sampled(5)

@@ -242,6 +242,7 @@ def test_recording_after_close_raises() -> None:
         pytest.fail("the call must not begin")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork")
 def test_a_forked_process_needs_a_recorder_of_its_own() -> None:
     code = """

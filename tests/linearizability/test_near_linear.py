@@ -48,7 +48,7 @@ def test_every_data_type_is_tested() -> None:
     assert set(map(get_datatype, MENUS)) == set(DATATYPES)
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize("datatype", MENUS)
 def test_agrees_with_brute_force_on_all_small_histories(datatype: str) -> None:
     counts: dict[Verdict | None, int] = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, None: 0}

@@ -49,6 +49,7 @@ def compute_oracle_verdict(model, depth=None):
     return verdict(build_graph(model, depth), model, declared)
 
 
+@pytest.mark.slow
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", LIVENESS)

@@ -41,6 +41,7 @@ def test_verdict_matches_brute_force_after_every_event(kind: str, spec: type[Spe
     check()
 
 
+@pytest.mark.slow
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("kind", MONITORS)
 def test_every_short_history_of_two_clients_and_a_register(kind: str) -> None:

@@ -196,6 +196,7 @@ def test_nothing_to_mutate_is_undecided() -> None:
     assert check(Idle).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"engine": "auto"}, {"symmetry": "on"}], ids=str)
 def test_other_engines_agree_or_are_undecided(options: dict[str, Any]) -> None:
     expected, report = check(Lock), check(Lock, **options)

@@ -59,6 +59,7 @@ def test_lemmas_are_true(name: str) -> None:
     assert not {property.name for property in explore(load(name)(), states=10).properties} & set(lemmas)
 
 
+@pytest.mark.slow
 def test_raft_needs_more_lemmas() -> None:
     """The first CTI is a leader that indexes log entries that it does not have."""
     proof = prove(load("raft")(nodes=2, terms=1))

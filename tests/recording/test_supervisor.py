@@ -90,6 +90,7 @@ def test_kill_9_leaves_no_node(command: str, whole_group: bool, stopped: bool, t
     assert wait_until(lambda: not any(map(is_running, processes)), TIMEOUT_SECONDS)
 
 
+@pytest.mark.slow
 def test_faults_reach_a_node_that_daemonizes(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as stack:
         server = Server(

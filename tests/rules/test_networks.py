@@ -255,6 +255,7 @@ def test_a_handler_may_send_its_own_message_again() -> None:
         assert in_flight(system, state_after(system, "ping()", delivery, delivery)) == [PING]
 
 
+@pytest.mark.slow
 def test_channel_may_grow_without_bound() -> None:
     """The cost of a state must not grow with the length of its channel."""
 

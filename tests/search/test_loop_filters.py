@@ -215,6 +215,7 @@ def test_asymmetric_filter_ends_the_reduction(monkeypatch: pytest.MonkeyPatch) -
     assert result.symmetry.refused == ("a loop over votes has an asymmetric condition",)
 
 
+@pytest.mark.slow
 def test_proof_covers_the_members_that_a_filter_skips() -> None:
     assert prove(Ballots()).verdict is Verdict.HOLDS
     assert prove(type("WithoutLemma", (Ballots,), {"once": None})()).stop == "gap"

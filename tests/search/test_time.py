@@ -125,6 +125,7 @@ class Hoards(Counts):
         self.kept = str(self.at) * 2_000_000
 
 
+@pytest.mark.slow
 @pytest.mark.sampled(2)
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="needs /proc")
 @pytest.mark.parametrize("check", [explore, prove])

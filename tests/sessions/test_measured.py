@@ -89,6 +89,7 @@ def test_too_narrow_bounds_are_refuted_with_the_operations_that_show_it() -> Non
         assert check(builder.build(), [name, "cosmos-strong"])[0].verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_confidence_holds_for_repeated_histories() -> None:
     """The interval contains the long-run share of stale reads for nearly all histories."""
     shape = {"clients": 3, "lag": 400}

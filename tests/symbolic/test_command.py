@@ -61,6 +61,7 @@ def test_usage_errors_give_advice(args: list[str], advice: str) -> None:
     assert advice in dscheck("explore", "raft", *args).output
 
 
+@pytest.mark.slow
 def test_a_layered_search_prints_the_same_as_an_explicit_one() -> None:
     explicit, symbolic = (
         dscheck("explore", "two_phase_commit", "--property", "consistent", *more).output.splitlines()

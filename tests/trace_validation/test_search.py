@@ -41,6 +41,7 @@ def test_hidden_steps_are_named_and_bounded():
     assert refused.reasons[-1].startswith("this assumes at most 2 hidden steps between two events (double)")
 
 
+@pytest.mark.slow
 def test_an_early_hidden_step_is_found_from_a_late_line():
     log = [*[{"action": "roll", "choices": [1, 1]}] * 12, {"total": 26}]
     assert follow(Dice, log, hidden=["double"], max_hidden=1).step_lines[:3] == (
