@@ -111,7 +111,7 @@ def test_history_fields_are_escaped(here: Path, kind: str, name: str) -> None:
     lines = [json.dumps(line) for line in build_histories()[kind]]
     (here / name).write_text("\n".join(lines) + "\n", "utf-8")
     for command in ("verify", "stats"):
-        result = dscheck(command, name, "--html", "page.html", "--json", "result.json")
+        result = dscheck(command, name, "--html", f"{command}.html", "--json", f"{command}.json")
         assert result.exit_code in (0, 1, 2, 3, 4), result.stderr
         check_harmless(result.output)
     for file in here.glob("*.html"):
