@@ -1,7 +1,7 @@
 //! An append-only file of checksummed records that survives a power failure.
 //!
 //! A record is a non-empty list of varints, preceded by its length and a checksum. Anything after the last
-//! complete record is a torn write and is truncated.
+//! complete record is a torn write, and is truncated before the next record is appended.
 
 use std::fs::{File, OpenOptions};
 use std::hash::Hasher;
@@ -135,37 +135,41 @@ pub fn read_varint(bytes: &[u8], position: &mut usize) -> u64 {
 /// A record file that is open for appending.
 pub struct RecordWriter {
     file: BufWriter<File>,
+    /// The length to which the first write truncates the file.
+    pending_len: Option<u64>,
 }
 
 impl RecordWriter {
     /// Creates an empty file, replacing any existing one.
     pub fn create(path: &Path) -> io::Result<RecordWriter> {
-        Ok(RecordWriter { file: BufWriter::new(File::create(path)?) })
+        Ok(RecordWriter { file: BufWriter::new(File::create(path)?), pending_len: None })
     }
 
-    /// Truncates the file after the last record that `is_commit` accepts. Returns a writer that appends to it
-    /// and a reader of the remaining records.
+    /// Returns a reader of the records up to the last one that `is_commit` accepts, and a writer that appends
+    /// after that one. The file is unchanged until the first write, so the caller may still refuse it.
     pub fn resume(
         path: &Path,
         is_commit: impl Fn(&mut Record) -> bool,
     ) -> io::Result<(RecordWriter, RecordReader)> {
-        let mut file = OpenOptions::new().read(true).write(true).open(path)?;
+        let file = OpenOptions::new().write(true).open(path)?;
         let mut reader =
-            RecordReader { file: BufReader::new(file.try_clone()?), unread_bytes: file.metadata()?.len() };
+            RecordReader { file: BufReader::new(File::open(path)?), unread_bytes: file.metadata()?.len() };
         let (file_len, mut end) = (reader.unread_bytes, 0);
         while let Some(mut record) = reader.next()? {
             if is_commit(&mut record) {
                 end = file_len - reader.unread_bytes;
             }
         }
-        file.set_len(end)?;
         reader.file.seek(SeekFrom::Start(0))?;
         reader.unread_bytes = end;
-        file = OpenOptions::new().append(true).open(path)?;
-        Ok((RecordWriter { file: BufWriter::new(file) }, reader))
+        Ok((RecordWriter { file: BufWriter::new(file), pending_len: Some(end) }, reader))
     }
 
     pub fn write(&mut self, record: &Record) -> io::Result<()> {
+        if let Some(len) = self.pending_len.take() {
+            self.file.get_ref().set_len(len)?;
+            self.file.seek(SeekFrom::Start(len))?;
+        }
         self.file.write_all(&(record.bytes.len() as u64).to_le_bytes())?;
         self.file.write_all(&record.checksum().to_le_bytes())?;
         self.file.write_all(&record.bytes)
@@ -230,7 +234,8 @@ mod tests {
         records.sync().unwrap();
         let contents = std::fs::read(&path).unwrap();
         for (cut, zeros) in (0..=contents.len()).flat_map(|cut| [(cut, 0), (cut, 40)]) {
-            std::fs::write(&path, [&contents[..cut], &vec![0; zeros]].concat()).unwrap();
+            let damaged = [&contents[..cut], &vec![0; zeros]].concat();
+            std::fs::write(&path, &damaged).unwrap();
             let (mut writer, mut reader) = RecordWriter::resume(&path, |_| true).unwrap();
             let mut recovered = Vec::new();
             while let Some(mut record) = reader.next().unwrap() {
@@ -240,6 +245,7 @@ mod tests {
             }
             assert_eq!(recovered, lists[..recovered.len()], "cut at {cut}");
             assert!(cut < contents.len() || recovered.len() == lists.len());
+            assert_eq!(std::fs::read(&path).unwrap(), damaged, "reading changed the file");
             writer.write(&record_of(&[7])).unwrap();
             writer.sync().unwrap();
             let (_, mut second_reader) = RecordWriter::resume(&path, |_| true).unwrap();
