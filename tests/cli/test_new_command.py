@@ -18,8 +18,7 @@ def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> No
     result = dscheck("new", file, "--from", source)
     assert result.exit_code == 0, result.output
     assert result.output.startswith(f"{file}: MyProtocol, a copy of {source}")
-    verdicts = ("MyProtocol holds up to depth 3", "MyProtocol is undecided: no violation up to depth 3")
-    # a bounded search cannot decide liveness
+    verdicts = ("MyProtocol holds up to depth 3", "MyProtocol: safety holds up to depth 3")
     assert dscheck("explore", file, "--depth", "3").output.startswith(verdicts)
 
 

@@ -32,6 +32,8 @@ JSON_COMMANDS = {
         "prove {inputs}/lamp.py:Overheats",
         "prove {inputs}/lamp.py:Overheats --search 1",
     ],
+    "mutation": ["mutate {inputs}/lamp.py:Lamp --workers 1"],
+    "validation": ["follow {inputs}/lamp.py:Lamp {inputs}/lamp.jsonl"],
     "sweep": ["sweep {inputs}/lamp.py:Lamp"],
     "matrix": ["matrix sqlite --times 1 --isolation deferred"],
     "run": ["record sqlite --for 0.2 --rate 50 --clients 2 --into run"],

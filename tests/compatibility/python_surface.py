@@ -51,7 +51,7 @@ def _roots(checkout: Path) -> list[tuple[str, str]]:
             module = ".".join(file.relative_to(source).with_suffix("").parts).removesuffix(".__init__")
             found |= {(module, name) for name in import_module(module).__all__}
     docs = [checkout / "README.md", *checkout.glob("docs/**/*.md"), *checkout.glob("docs/**/*.py")]
-    for file in [*docs, *source.glob("dscheck/models/**/*.py")]:
+    for file in [*docs, *source.glob("dscheck/models/[!_]*/*.py")]:
         text = file.read_text("utf-8")
         found |= set(re.findall(r"^::: (dscheck[\w.]*)\.(\w+)$", text, re.MULTILINE))
         for module, names in _IMPORT.findall(text):

@@ -13,7 +13,14 @@ from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
 
-from compatibility import catalogue_checkpoints, other_surface, python_surface, stored_files
+from compatibility import (
+    catalogue_checkpoints,
+    catalogue_counterexamples,
+    catalogue_subclasses,
+    other_surface,
+    python_surface,
+    stored_files,
+)
 
 
 def grouped(entries: Iterable[str]) -> list[str]:
@@ -46,6 +53,8 @@ def main(checkout: Path, release: Path) -> None:
         (release / f"{name}.txt").write_text("".join(f"{line}\n" for line in lines), "utf-8")
     stored_files.write(release / "files")
     catalogue_checkpoints.write(release)
+    catalogue_counterexamples.write(release)
+    catalogue_subclasses.write(release)
     answers = stored_files.answers(release / "files")
     (release / "answers.json").write_text(json.dumps(answers, indent=1) + "\n", "utf-8")
 

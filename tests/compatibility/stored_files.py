@@ -37,6 +37,11 @@ _COMMANDS = [
     "explore two_phase_commit --states 100 --every 0.000001 --checkpoint checkpoint-catalogue",
     "explore two_phase_commit --symmetry on --checkpoint checkpoint-symmetry",
     "explore two_phase_commit --states 100 --every 0.000001 --disk . --checkpoint checkpoint-disk",
+    "mutate ./lamp.py:Lamp --workers 1 --json mutation.json",
+    "follow ./lamp.py:Lamp {inputs}/lamp.jsonl --json validation.json",
+    "explore ./variants.py:CountsCampaigns --nodes 2 --states 500 --every 0.000001 "
+    "--checkpoint checkpoint-variant",
+    "explore ./variants.py:ProcessesDuplicates --json result-variant.json",
     "sweep ./lamp.py:Lamp --most 3,4 --into sweep",
     "record sqlite --for 0.2 --rate 50 --clients 2 --into run --verify",
 ]
@@ -49,6 +54,7 @@ def write(folder: Path) -> None:
     if "eventually" not in dscheck.__all__:  # 2658974
         model = model.partition("\n\nclass Flickers")[0].replace(" eventually,", "")
     (folder / "lamp.py").write_text(model, "utf-8")
+    shutil.copy(INPUTS / "variants.py", folder)
     with chdir(folder):
         for command in _COMMANDS:
             done = run(*(word.format(inputs=INPUTS) for word in command.split()))
@@ -57,7 +63,9 @@ def write(folder: Path) -> None:
     shutil.rmtree(folder / "__pycache__", ignore_errors=True)
     for file in folder.rglob("*.json"):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
-        file.write_text(text.replace(f"{folder}/", "").replace(str(folder), "."), "utf-8")
+        file.write_text(
+            text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), "."), "utf-8"
+        )
 
 
 def answers(folder: Path) -> dict[str, Any]:
@@ -68,7 +76,8 @@ def answers(folder: Path) -> dict[str, Any]:
 def answer(path: Path) -> Any:
     """Open a copy of a stored file with the command that reads it, or that wrote it if none reads it."""
     with TemporaryDirectory() as folder, chdir(folder):
-        shutil.copy(path.with_name("lamp.py"), ".")
+        for model in path.parent.glob("*.py"):
+            shutil.copy(model, ".")
         (shutil.copytree if path.is_dir() else shutil.copy)(path, path.name)
         match path.name.partition("-")[0].removesuffix(".json"):
             case "history" | "run":
@@ -96,6 +105,10 @@ def answer(path: Path) -> Any:
                 table = _json("sweep", "./lamp.py:Lamp", "--most", "3,4", "--into", "sweep")
                 stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
                 return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
+            case "mutation" | "validation":  # nothing reads these, but their command may replace them
+                command = next(command for command in _COMMANDS if command.endswith(path.name))
+                done = run(*(word.format(inputs=INPUTS) for word in command.split()))
+                return {"exit_code": done.exit_code}
             case "proof":
                 return {"exit_code": _json("prove", "./lamp.py:Lamp")["exit_code"]}
             case _:

@@ -69,8 +69,14 @@ def written_today(kind: str) -> set[str]:
 @pytest.mark.parametrize(
     "kind",
     [
-        *("result", "verification", "statistics"),
-        *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("proof", "sweep", "matrix", "run")),
+        "result",
+        "verification",
+        "statistics",
+        "validation",
+        *(
+            pytest.param(kind, marks=pytest.mark.slow)
+            for kind in ("proof", "sweep", "matrix", "run", "mutation")
+        ),
     ],
 )
 def test_no_json_field_is_missing(kind):

@@ -22,6 +22,7 @@ from dscheck import (
     durable,
     eventually,
     explore,
+    mutant,
     prove,
     receive,
     recoverable,
@@ -165,15 +166,39 @@ def test_a_goal_within_the_bound_is_not_enough(engine):
     }
 
 
-def test_a_depth_decides_safety_only():
-    result = explore(Shop, depth=1, allow_vacuous=True)
-    assert (
-        result.sentence() == "Shop is undecided: no violation up to depth 1, "
-        "but a search with a depth limit cannot decide shipped"
-    )
-    assert list_passed(result) == {"ordered_first"}
-    assert explore(Shop, depth=1, properties=["ordered_first"])
-    assert explore(Shop, depth=10)
+@pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
+def test_a_depth_decides_safety_and_leaves_out_liveness(engine):
+    result = explore(Shop, depth=1, engine=engine)
+    assert result.exit_code == 0
+    assert result.sentence().startswith("Shop: safety holds up to depth 1 (")
+    assert [omission.what for omission in result.account.left_out] == ["shipped"]
+    assert list_passed(result) == {"ordered_first", "search"}
+    assert explore(Shop, depth=10, engine=engine).sentence().startswith("Shop holds in all")
+
+
+class OnlyLiveness(Shop):
+    ordered_first = None
+
+
+class VacuousSafety(Shop):
+    def ordered_first(self):
+        return True
+
+
+@mutant(of=Shop, breaks="shipped")
+class NeverShips(Shop):
+    def on_order(self, p: Party, m: Order):
+        require(not self.store.done)
+
+
+@pytest.mark.parametrize(
+    ("model", "properties"),
+    [(Shop, ["ordered_first", "shipped"]), (OnlyLiveness, None), (VacuousSafety, None), (NeverShips, None)],
+)
+def test_a_depth_leaves_a_search_for_liveness_undecided(model, properties):
+    result = explore(model, depth=1, properties=properties, allow_vacuous=True)
+    assert result.exit_code == 3
+    assert result.sentence().endswith("but a search with a depth limit cannot decide shipped")
 
 
 def test_every_report_has_the_account():

@@ -32,7 +32,7 @@ def search_on_disk(recent: int, folder: Path, model: Model | str, **options: Any
         with storage_options(*args) as arguments:
             yield {**arguments, "max_in_memory": recent}
 
-    with patch("dscheck.checker.search.explore.storage_options", limited_storage):
+    with patch("dscheck.checker.search.exploration.storage_options", limited_storage):
         data = without_measurements(explore(model, disk=folder, **options))
     del data["request"]["disk"]
     return data

@@ -10,7 +10,13 @@ import click
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.model import Model
 from dscheck.checker.traces.regression import generate_test
-from dscheck.checker.traces.replay import SAVE_AGAIN_HINT, SAVED_SHAPE, Replay, replay_saved
+from dscheck.checker.traces.replay import (
+    SAVE_AGAIN_HINT,
+    SAVED_SHAPE,
+    Replay,
+    find_saved_revision,
+    replay_saved,
+)
 from dscheck.checker.traces.terminal import format_replay
 from dscheck.cli.completion import complete_models
 from dscheck.cli.console import show
@@ -24,7 +30,9 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.stored import RESULT
 
 _outputs: Final = Outputs(*DIAGRAMS)
-_ORIGIN_SHAPE: Final = {"model": {"name": str, "module": str, "file": (str, None), "params": dict}}
+_ORIGIN_SHAPE: Final = {
+    "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
+}
 
 
 @click.command(cls=SectionedCommand, no_args_is_help=True)
@@ -45,12 +53,14 @@ def replay(
 ) -> None:
     """Replay a counterexample saved by `dscheck explore --json FILE` against the current model.
 
+    If the catalogue's model has been corrected since FILE was saved, its revision of that time is used.
+
     The exit code is 1 if the violation still occurs. Otherwise it is 3 (undecided), because one trace does
     not prove the model correct.
     """
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
-    saved = RESULT.read(file, {**_ORIGIN_SHAPE, **SAVED_SHAPE}, SAVE_AGAIN_HINT)
+    saved = RESULT.read(file, {**SAVED_SHAPE, **_ORIGIN_SHAPE}, SAVE_AGAIN_HINT)
     origin = saved["model"]
     model_class = _load_class(model, origin["name"]) if model else _load_saved_model(file, origin)
     output_files = _outputs.pop_files(options, inputs=[file])
@@ -58,7 +68,7 @@ def replay(
         outcome = replay_saved(saved, model_class(**origin["params"]), file)
     _outputs.write(outcome, output_files)
     if as_test:
-        _print_test(saved, outcome)
+        _print_test(saved, outcome, find_saved_revision(saved, model_class))
         return
     if step:
         step_through(outcome)
@@ -67,13 +77,12 @@ def replay(
     ctx.exit(outcome.verdict.exit_code)
 
 
-def _print_test(saved: dict[str, Any], outcome: Replay) -> None:
+def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) -> None:
     """Print a regression test. Raises DscheckError if the violation no longer occurs."""
     if outcome.finding is None:
         raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
-    write_text(
-        STDOUT, generate_test(saved["model"], str(saved.get("sentence")), outcome.finding, outcome.trace)
-    )
+    sentence = str(saved.get("sentence"))
+    write_text(STDOUT, generate_test(saved["model"], sentence, outcome.finding, outcome.trace, revision))
 
 
 def _load_saved_model(saved: Path, origin: dict[str, Any]) -> type[Model]:

@@ -24,7 +24,7 @@ from dscheck.checker.rules.instances import STEPS, Instance
 from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
-from dscheck.checker.search.explore import AUDIT_SAMPLE_SIZE
+from dscheck.checker.search.exploration import AUDIT_SAMPLE_SIZE
 from dscheck.common.account import Account, Exercise, Guess
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.formatting import plural

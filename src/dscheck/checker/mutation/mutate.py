@@ -16,7 +16,7 @@ from dscheck.checker.mutation.processes import Results, check_locally
 from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.explore import Progress
+from dscheck.checker.search.exploration import Progress
 from dscheck.checker.search.request import Audit, Engine, Symmetry, model_parameters_first, resolve_model
 from dscheck.common.account import Omission
 from dscheck.common.cluster import Cluster, connected

@@ -14,6 +14,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.explore import explore
+from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.result import Result
 from dscheck.checker.search.symmetry import NotSymmetric
 from dscheck.common.errors import ModelError
@@ -95,6 +96,10 @@ class Trial:
             options["deadlock"] = "deadlock" in task.properties and self.original.request.deadlock
             checked = [checked.name for checked in self.original.properties]
             options["properties"] = [name for name in task.properties if name in checked]
+        elif advisory := list_advisory(self.model, self.original.request):
+            # Those that the original satisfies catch mutants too, for which they must be selected.
+            missed = set(advisory).intersection(self.original.unreached)
+            options["properties"] = [one.name for one in self.original.properties if one.name not in missed]
         with plain_counterexamples():
             try:
                 return explore(self.model, **options)

@@ -27,6 +27,11 @@ def capture_local_names(cls: type) -> None:
     setattr(cls, _NAMES, names)
 
 
+def copy_local_names(original: type, copy: type) -> None:
+    """Let a generated subclass resolve annotations as its original does."""
+    setattr(copy, _NAMES, vars(original).get(_NAMES, {}))
+
+
 def resolve(annotation: Any, owner: type, context: str, model: type) -> Any:
     """Evaluate an annotation from the body of `owner`.
 

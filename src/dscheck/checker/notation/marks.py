@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from dscheck.checker.notation.conditions import describe_value
+from dscheck.checker.notation.members import list_members
 from dscheck.common.errors import ModelError, call_model_method
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -112,14 +113,13 @@ def declared_in(cls: type) -> list[Declared]:
     An override keeps the position of the overridden method, and its mark unless it has its own.
     """
     methods: dict[str, Declared | None] = {}
-    for base in reversed(cls.__mro__):
-        for name, value in vars(base).items():
-            inherited = methods.get(name)
-            own_mark = mark_of(value)
-            if own_mark is None and inherited is not None and inspect.isfunction(value):
-                own_mark = Mark(inherited.kind, inherited.options)
-            if own_mark is not None:
-                methods[name] = Declared(own_mark.kind, name, value, own_mark.options, base)
-            elif inherited is not None:
-                methods[name] = None  # `crash_disk = None` in a subclass removes the action
+    for base, name, value in list_members(cls):
+        inherited = methods.get(name)
+        own_mark = mark_of(value)
+        if own_mark is None and inherited is not None and inspect.isfunction(value):
+            own_mark = Mark(inherited.kind, inherited.options)
+        if own_mark is not None:
+            methods[name] = Declared(own_mark.kind, name, value, own_mark.options, base)
+        elif inherited is not None:
+            methods[name] = None  # `crash_disk = None` in a subclass removes the action
     return [declared for declared in methods.values() if declared is not None]

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sized
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sized
+from contextlib import suppress
 from itertools import combinations
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, TypeVar, cast
 
@@ -16,6 +17,13 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param, parameters_of, resolve_parameters
 from dscheck.checker.notation.pinned import Count, PinnedCounterexample
 from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.revisions import (
+    at_revision,
+    check_new_names,
+    list_fallbacks,
+    match_revision,
+    record_conflict,
+)
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
@@ -88,16 +96,11 @@ class Model(VariableOwner):
                 )
 
     def __init__(self, **params: Any) -> None:
-        cls = type(self)
-        values = resolve_parameters(cls, params)
-        _check_budgets(cls)
-        plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
-        vars(self).update(plain, params=values)
-        set_up(self)
-        vars(self)["_behaviour"] = Behaviour(cls, self.layout)
-        for start in self.layout.starts:
-            for message in start.sent:
-                self.handler(message)  # raises if there is no handler
+        try:
+            _initialize(self, params)
+        except ModelError as error:
+            if not _fall_back(self, params, error):
+                raise
 
     def setup(self) -> None:
         """Override this to create the nodes, declare domains and assign initial values.
@@ -138,7 +141,7 @@ class Model(VariableOwner):
                 f"make({kind.__name__}, {count!r}, ...): {count!r} is not a valid number of nodes; write an "
                 f"int from 0 to {_MAX_NODES}"
             )
-        return self._require_setup("make").make(kind, count, prefix)
+        return self._require_setup("make").make(match_revision(kind, type(self)), count, prefix)
 
     def remove(self, node: Node) -> None:
         """Remove a node, in `setup`, to build a topology that `make` alone cannot.
@@ -217,6 +220,51 @@ class Model(VariableOwner):
     def handler(self, message: Message) -> Declared:
         """Return the handler of a message at its destination; raise ModelError if there is none."""
         return self._behaviour.handler(message)
+
+
+def _initialize(model: Model, params: Mapping[str, Any]) -> None:
+    cls = type(model)
+    values = resolve_parameters(cls, params)
+    _check_budgets(cls)
+    plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
+    vars(model).update(plain, params=values)
+    set_up(model)
+    check_new_names(cls, map(type, model.layout.nodes))
+    vars(model)["_behaviour"] = Behaviour(cls, model.layout)
+    for start in model.layout.starts:
+        for message in start.sent:
+            model.handler(message)  # raises if there is no handler
+
+
+def _fall_back(model: Model, params: Mapping[str, Any], error: ModelError) -> bool:
+    """Initialize a subclass of a catalogue model with a former revision, if it is valid with one."""
+    cls = type(model)
+    for former in list_fallbacks(cls):
+        vars(model).clear()
+        object.__setattr__(model, "__class__", former)
+        with suppress(ModelError):
+            _initialize(model, _drop_newer_defaults(params, cls, former))
+            record_conflict(former, error)
+            return True
+    return False
+
+
+def _drop_newer_defaults(params: Mapping[str, Any], cls: type, former: type) -> dict[str, Any]:
+    """Remove the parameters that a former revision lacks, where they have their defaults."""
+    known = parameters_of(former)
+    newer = {name: param.default for name, param in parameters_of(cls).items() if name not in known}
+    return {name: value for name, value in params.items() if (name, value) not in newer.items()}
+
+
+def with_revision(model: Model, revision: int) -> Model:
+    """Return a catalogue model, or a subclass, with the same parameters in that revision.
+
+    Raises:
+        ModelError: There is no such revision, or it lacks a parameter that was set.
+    """
+    cls = type(model)
+    former = at_revision(cls, revision)
+    return model if former is cls else former(**_drop_newer_defaults(model.params, cls, former))
 
 
 def _check_budgets(cls: type[Model]) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, TypeVar, cast
 
+from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.variables import Variable
 from dscheck.common.errors import ModelError
 
@@ -114,13 +115,7 @@ def budget(fault: str, default: int) -> int:
 
 def parameters_of(cls: type) -> dict[str, Param]:
     """Return the parameters and budgets of a model class by name, inherited ones first."""
-    classes = (Param, FaultBudget)
-    names = [
-        name
-        for base in reversed(cls.__mro__)
-        for name, value in vars(base).items()
-        if isinstance(value, classes)
-    ]
+    names = [name for _, name, value in list_members(cls) if isinstance(value, Param | FaultBudget)]
     members = {name: getattr(cls, name) for name in names}
     params = {
         name: value.param if isinstance(value, FaultBudget) else value for name, value in members.items()

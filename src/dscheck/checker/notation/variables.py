@@ -12,6 +12,7 @@ from dscheck.checker.notation import values
 from dscheck.checker.notation.caches import reject_cached_caller
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.held_objects import Target
+from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.run import Place, current_run, require_run
 from dscheck.checker.notation.sequences import (
     BorrowedSequence,
@@ -263,11 +264,6 @@ class SequenceVariable(ObjectVariable):
 
 def variables_of(cls: type) -> dict[str, Variable]:
     """Return the variables of a class by name, inherited first. A subclass may redeclare or hide one."""
-    names = [
-        name
-        for base in reversed(cls.__mro__)
-        for name, value in vars(base).items()
-        if isinstance(value, Variable)
-    ]
+    names = [name for _, name, value in list_members(cls) if isinstance(value, Variable)]
     members = {name: getattr(cls, name) for name in names}
     return {name: value for name, value in members.items() if isinstance(value, Variable)}

@@ -446,10 +446,15 @@ class System:
         return first == second
 
 
+def list_default_properties(model: Model) -> list[str]:
+    """Return the names of the properties that a search checks or counts unless some are selected."""
+    return [declared.name for kind in (*PROPERTIES, COUNTED) for declared in model.declared(kind)]
+
+
 def _select_properties(model: Model, properties: Collection[str] | None) -> set[str]:
     """Return the names of the properties to check, and of all @bound and @ends methods."""
     always_selected = {declared.name for kind in ("bound", "ends") for declared in model.declared(kind)}
-    available = [declared.name for kind in (*PROPERTIES, COUNTED) for declared in model.declared(kind)]
+    available = list_default_properties(model)
     if properties is None:
         return always_selected.union(available)
     available += [declared.name for kind in LEMMAS for declared in model.declared(kind)]

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import LIVENESS, PROPERTIES
+from dscheck.checker.notation.revisions import find_revision, list_missing_properties
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import STRONG, UNFAIR, WEAK, declared_fairness
@@ -50,6 +51,13 @@ def describe_zero_budgets(model: Model) -> Iterator[str]:
     layout = model.layout
     if names := [place.name for fault, place in layout.budgets.items() if not can_happen(layout, fault)]:
         yield f"no {', '.join(names)} (fault budget 0)"
+
+
+def find_revision_omissions(model: Model) -> Iterator[Omission]:
+    """Yield the properties that only a later revision of a catalogue model has, if there are any."""
+    if names := list_missing_properties(type(model)):
+        reason = f"newer than revision {find_revision(type(model))} of the model"
+        yield Omission(", ".join(names), len(names), reason, "check the latest revision")
 
 
 def find_untested_durable(model: Model) -> tuple[str, ...]:
@@ -100,9 +108,10 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
         yield result.request.omission
     elif names := [name for name in declared if name not in checked]:
         yield Omission(", ".join(names), len(names), "not selected", "leave out --property")
+    yield from find_revision_omissions(system.model)
     if names := list(result.undecided_by_depth):
-        remedy = "leave out --depth, or select the safety properties with --property"
-        yield Omission(f"longer counterexamples to {', '.join(names)}", len(names), "--depth", remedy)
+        reason = "liveness, which --depth cannot decide"
+        yield Omission(", ".join(names), len(names), reason, "leave out --depth")
     if system.spec is not None:
         spec = system.spec.model
         if names := [entry.name for kind in LIVENESS for entry in spec.declared(kind)]:

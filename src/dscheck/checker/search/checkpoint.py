@@ -9,20 +9,15 @@ from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final
 
 from dscheck._engine import ModelChanged
-from dscheck.checker.search.corrections import (
-    count_corrections,
-    describe_changes,
-    find_missed,
-    list_new_properties,
-)
-from dscheck.common.errors import DscheckError
+from dscheck.checker.notation.model import Model, with_revision
+from dscheck.checker.notation.revisions import find_revision
+from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
 from dscheck.common.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
 from dscheck.common.text import escape_unprintable
 from dscheck.common.version import version
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.request import Request
     from dscheck.checker.search.symmetry import SymmetryReduction
@@ -33,7 +28,9 @@ DEFAULT_INTERVAL_SECONDS: Final = 600.0
 _ENCODING: Final = 2
 _MANIFEST_SHAPE: Final = {
     "search": dict,
+    "revision?": (int, None),
     "corrections?": {"*": int},
+    "failed_properties?": [str],
     "exchanges?": {"classes": [[str]], "refused": [str]},
 }
 
@@ -74,47 +71,61 @@ def wrap_write_errors(folder: Path) -> Iterator[None]:
 class Checkpoint:
     """A checkpoint folder: the engine's journal of states and queries, and a manifest of the search."""
 
-    def __init__(self, folder: Path, interval: float, model: Model, description: dict[str, Any]) -> None:
+    def __init__(self, folder: Path, interval: float, model: Model, request: Request) -> None:
+        """Create the checkpoint, or read it. An existing one is not changed before the engine accepts it."""
         self.folder, self._interval = folder, interval
         self._file, self._journal = folder / "search.json", folder / "journal"
         if self._journal.exists() and not self._file.exists():
             raise CheckpointError(
                 f"{self._journal} is not from a checkpoint and would be overwritten: choose another folder"
             )
-        manifest = read_checkpoint_file(self._file, CHECKPOINT, _MANIFEST_SHAPE) or {
-            "search": {"dscheck": version(), **description},
-            "corrections": count_corrections(type(model)),
+        stored = read_checkpoint_file(self._file, CHECKPOINT, _MANIFEST_SHAPE)
+        self._manifest = stored or {
+            "search": {"dscheck": version(), **_describe_search(model, request)},
+            "revision": find_revision(type(model)),
             "encoding": _ENCODING,
         }
-        missed = find_missed(type(model), manifest.get("corrections", {}))
-        self.corrections = describe_changes(missed)
-        """How catalogue models have changed since the search began; empty if they have not."""
-        self.new_properties = list_new_properties(missed)
-        """The properties that they have gained since then."""
-        for name, value in description.items():
-            if (before := manifest["search"].get(name)) != value:
-                if (
-                    name == "params"
-                    and self.corrections
-                    and isinstance(before, dict)
-                    and before.keys() != value.keys()
-                ):
-                    raise _report_outdated(model, self.corrections)
-                raise CheckpointError(
-                    f"{folder} belongs to another search, "
-                    f"with {name} {before} instead of {value}: choose another folder, or remove this one"
-                )
-        self._manifest = manifest
-        self._save()
+        self.model = self._restore_revision(model)
+        """The model, in the revision with which the search began."""
+        self.has_former_revision = self.model is not model
+        for name, value in _describe_search(self.model, request).items():
+            if (before := self._manifest["search"].get(name)) != value:
+                raise self._report_other_search(f"{name} {before} instead of {value}")
+        if stored is None:
+            self._save()
+
+    def _restore_revision(self, model: Model) -> Model:
+        # Release 0.2.0 counted the corrections of each model, and 0.1.0 had none.
+        counts = self._manifest.get("corrections", {}).values()
+        revision = self._manifest.get("revision", 1 + max(counts, default=0))
+        is_same_class = self._manifest["search"].get("model") == type(model).__name__
+        if not is_same_class or revision is None or find_revision(type(model)) is None:
+            return model
+        try:
+            return with_revision(model, revision)
+        except ModelError as error:
+            raise self._report_other_search(f"revision {revision} of the model ({error})") from None
+
+    def _report_other_search(self, difference: str) -> CheckpointError:
+        return CheckpointError(
+            f"{self.folder} belongs to another search, with {difference}: "
+            "choose another folder, or remove this one"
+        )
 
     def _save(self) -> None:
         """Write the manifest.
 
         It includes the journal's version, since the engine must not open a newer one.
         """
-        manifest = {**self._manifest, "schema": SCHEMA, "journal": JOURNAL.schema}
+        self._manifest |= {"schema": SCHEMA, "journal": JOURNAL.schema}
         with wrap_write_errors(self.folder), atomic_write(self._file) as temp:
-            temp.write_text(json.dumps(manifest, indent=2), "utf-8")
+            temp.write_text(json.dumps(self._manifest, indent=2), "utf-8")
+
+    def upgrade(self) -> None:
+        """Give the manifest the current version. Call it once the engine has accepted the journal."""
+        if self._manifest.get("schema") != SCHEMA:
+            with suppress(CheckpointError):  # the former version is resumed too
+                self._save()
 
     def restore_symmetry(self, reduction: SymmetryReduction, system: System) -> None:
         """Restore the symmetry classes that the previous process used last."""
@@ -125,6 +136,17 @@ class Checkpoint:
         """Discard all states, because the search restarts with other symmetry classes."""
         self._journal.unlink(missing_ok=True)
         self._manifest["exchanges"] = reduction.saved_form
+        self._save()
+
+    @property
+    def failed_properties(self) -> list[str]:
+        """The advisory properties that have failed, and that the search leaves out."""
+        return list(self._manifest.get("failed_properties", ()))
+
+    def restart_without(self, failed_properties: list[str]) -> None:
+        """Discard all states, because the search restarts with fewer properties."""
+        self._journal.unlink(missing_ok=True)
+        self._manifest["failed_properties"] = failed_properties
         self._save()
 
     def wrap_progress(
@@ -167,9 +189,13 @@ def storage_options(
         if disk is not None:
             Path(disk).mkdir(parents=True, exist_ok=True)
         yield {"disk": disk, **(checkpoint.engine_options if checkpoint else {})}
+        if checkpoint is not None:
+            checkpoint.upgrade()
     except ModelChanged as error:
-        change = (checkpoint and checkpoint.corrections) or _describe_change(error, system)
-        raise _report_outdated(system.model, change) from None
+        raise OutdatedCheckpointError(
+            f"{type(system.model).__name__} has changed since this search began: "
+            f"{_describe_change(error, system)}; start a new search in another folder"
+        ) from None
     except OSError as error:
         folders = [disk, checkpoint and checkpoint.folder]
         location = (
@@ -189,10 +215,18 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
         raise CheckpointError("checkpoints need an explicit search: leave out engine=... and walks=...")
     with wrap_write_errors(folder):
         folder.mkdir(parents=True, exist_ok=True)
-        lock = (folder / "lock").open("a")
+        lock_file = folder / "lock"
+        had_lock_file = lock_file.exists()
+        lock = lock_file.open("a")
     with lock:
         _acquire_lock(lock)
-        yield Checkpoint(folder, interval, model, _describe_search(model, request))
+        try:
+            yield Checkpoint(folder, interval, model, request)
+        except DscheckError:
+            if not had_lock_file:  # a folder that is refused stays as it was
+                with suppress(OSError):
+                    lock_file.unlink()
+            raise
 
 
 def _describe_change(error: ModelChanged, system: System) -> str:
@@ -202,13 +236,6 @@ def _describe_change(error: ModelChanged, system: System) -> str:
     else:
         change = f"{system.instances[tree].label()} behaves differently"
     return f"{change} ({detail})" if detail else change
-
-
-def _report_outdated(model: Model, change: str) -> OutdatedCheckpointError:
-    return OutdatedCheckpointError(
-        f"{type(model).__name__} has changed since this search began: "
-        f"{change}; start a new search in another folder"
-    )
 
 
 def _describe_search(model: Model, request: Request) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.revisions import find_revision
 from dscheck.checker.traces.terminal import format_finding, format_trace
 from dscheck.common import aliases
 from dscheck.common.account import Account
@@ -33,6 +34,8 @@ class Origin:
     name: str
     module: str
     file: str | None
+    revision: int | None = None
+    """The revision of the catalogue model that it is or inherits from."""
 
 
 def find_origin(model: type[Model]) -> Origin:
@@ -41,7 +44,7 @@ def find_origin(model: type[Model]) -> Origin:
         file = inspect.getsourcefile(model)
     except TypeError:  # defined at a prompt
         file = None
-    return Origin(model.__qualname__, model.__module__, file)
+    return Origin(model.__qualname__, model.__module__, file, find_revision(model))
 
 
 @aliases.attributes({"shown": "evidence", "numbers": "summary_rows", "facts": "summary_lines"})
@@ -68,6 +71,8 @@ class ModelOutcome(Outcome):
     seconds: float
     account: Account = field(default_factory=Account)
     """The coverage, omissions and assumptions behind the verdict."""
+    revision_note: str = ""
+    """A warning, if the catalogue has a later revision of the model."""
 
     def __post_init__(self) -> None:
         """Downgrade "holds" to "undecided" if the account does not support it."""

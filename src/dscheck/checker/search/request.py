@@ -45,6 +45,11 @@ class Request:
     omission: Omission | None = None
     """The properties that dscheck itself has left out of `properties`."""
 
+    @property
+    def selected(self) -> tuple[str, ...] | None:
+        """The properties that the caller has selected; None if it has not."""
+        return self.properties if self.omission is None else None
+
     def __post_init__(self) -> None:
         """Raise ValueError for an invalid option or combination."""
         if self.depth is not None and self.depth < 0:

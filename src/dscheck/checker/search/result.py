@@ -139,7 +139,7 @@ class Result(ModelOutcome):
 
     @property
     def undecided_by_depth(self) -> tuple[str, ...]:
-        """The `undecided` properties of a search that `depth` cut; `allow_vacuous` does not accept them."""
+        """The `undecided` properties of a search that `depth` cut."""
         return tuple(self.undecided) if self.stop == "depth" else ()
 
     @property

@@ -27,6 +27,8 @@ _ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "seque
 def format_headline(result: Result) -> str:
     """Return the verdict and its scope in one line."""
     match result.verdict:
+        case Verdict.HOLDS if result.undecided_by_depth:
+            return f"{result.model}: safety holds{_format_scope(result)}"
         case Verdict.HOLDS:
             return f"{result.model} holds{_format_scope(result)}"
         case Verdict.UNDECIDED if result.pruned and not result.states:
@@ -65,7 +67,7 @@ def format_warnings(result: Result) -> Iterator[str]:
             names = _abbreviate_names(result.unchecked_liveness)
             yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
         elif result.undecided_by_depth:
-            yield "liveness needs all states: leave out --depth, or select safety properties with --property"
+            yield "liveness needs all states, and was not decided: leave out --depth"
         elif result.is_partial and (liveness := _list_decided_liveness(result)):
             yield f"{_abbreviate_names(liveness)}: only runs within the explored states were checked"
         if result.untested_durable:
@@ -85,7 +87,9 @@ def format_warnings(result: Result) -> Iterator[str]:
     if result.checkpoint and not result.states and result.stop in ("time", "memory"):
         yield f"the limit was reached while loading {result.checkpoint}: allow more {result.stop}"
     if (omission := result.request.omission) is not None and result.finding is None:
-        yield f"the model was corrected, and some new properties were not checked: {omission.remedy}"
+        yield f"not checked: {omission.what}; {omission.remedy}"
+    if result.revision_note:
+        yield result.revision_note
     if result.checkpoint_error:
         yield f"the checkpoint {result.checkpoint} is out of date: {result.checkpoint_error}"
     if result.request.audit == "all" and not result.audit_is_complete:

@@ -15,22 +15,27 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Trace
 
 
-def generate_test(origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace) -> str:
+def generate_test(
+    origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace, revision: int | None = None
+) -> str:
     """Return the source of a pytest module.
 
-    `origin` has the model's `name`, `module`, `file` and `params`.
+    `origin` has the model's `name`, `module`, `file` and `params`. `revision` is a former revision of the
+    catalogue model, if the trace needs one.
     """
-    return "\n".join(_generate_lines(origin, sentence, finding, trace)) + "\n"
+    return "\n".join(_generate_lines(origin, sentence, finding, trace, revision)) + "\n"
 
 
 def _generate_lines(
-    origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace
+    origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace, revision: int | None
 ) -> Iterator[str]:
     name = origin["name"]
     params = ", ".join(f"{key}={value!r}" for key, value in origin["params"].items())
     yield f"# {escape_unprintable(sentence)}"
     yield ""
     yield "from dscheck import retrace"
+    if revision is not None:
+        yield "from dscheck.models import at_revision"
     # a single file may have been imported under another name
     in_package = "." in origin["module"] or not origin["file"]
     module = origin["module"] if in_package else Path(origin["file"]).stem
@@ -40,7 +45,8 @@ def _generate_lines(
     yield ""
     yield f"def test_{_to_snake_case(name)}_{_to_snake_case(finding.name)}() -> None:"
     yield "    outcome = retrace("
-    yield f"        {name}({params}),"
+    model = name if revision is None else f"at_revision({name}, {revision})"
+    yield f"        {model}({params}),"
     for step in trace.steps:
         picks = "".join(f", {pick}" for pick in step.picks)
         yield f"        ({_quote(step.label)}{picks})," if picks else f"        {_quote(step.label)},"

@@ -7,12 +7,13 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
+from dscheck.checker.notation.revisions import describe_former_revision, has_corrections_after
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.finding import Finding
-from dscheck.checker.traces.from_engine import build_step as tell_step
-from dscheck.checker.traces.from_engine import build_trace, count_messages, format_variables
+from dscheck.checker.traces.from_engine import build_step, build_trace, count_messages, format_variables
 from dscheck.checker.traces.operations import explain_operations
 from dscheck.checker.traces.pictures.page import PageContent, render_page
 from dscheck.checker.traces.reproduce import reproduce_finding
@@ -26,7 +27,6 @@ from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.slot import State
 
 _STEP: Final = {
@@ -48,6 +48,7 @@ _TRACE: Final = {
 SAVED_SHAPE: Final = {
     "finding?": ({"kind": str, "name": str, "arguments": {"*": str}}, None),
     "trace?": (_TRACE, None),
+    "model?": {"revision?": (int, None)},
     "request?": {"properties?": ([str], None)},
 }
 """The shape of the part of a saved result that a replay uses."""
@@ -67,6 +68,8 @@ class Replay(Outcome):
     """The differences between the current and the saved effects of the steps."""
     obstacle: str | None
     """The reason why a saved step could not be taken; None if all could."""
+    revision_note: str = ""
+    """A warning, if the catalogue has a later revision of the model."""
 
     @property
     def verdict(self) -> Verdict:
@@ -95,7 +98,7 @@ class Replay(Outcome):
         content = PageContent(
             title=self.sentence(),
             kind="unknown" if self.finding is None else "broken",
-            warnings=(*self.differences, *obstacle),
+            warnings=(*filter(None, [self.revision_note]), *self.differences, *obstacle),
             finding=self.finding,
             trace=self.trace,
         )
@@ -107,7 +110,8 @@ def replay(saved: Mapping[str, Any], model: Model) -> Replay:
 
     Args:
         saved: the output of `Result.to_json`.
-        model: the model to replay it on.
+        model: the model to replay it on. If it is or extends a catalogue model that has been corrected since
+            the result was saved, the revision of that time is used.
 
     Returns:
         The replayed trace, its differences from the saved one, and the violation if it recurs.
@@ -122,7 +126,22 @@ def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Repl
     """As `replay`; errors name `source` as the origin of the data."""
     trace, finding = read_saved_trace(saved, source)
     selected = saved.get("request", {}).get("properties")
+    model = restore_revision(saved, model)
     return _Replayer(model, trace, finding, None if selected is None else set(selected)).run()
+
+
+def find_saved_revision(saved: Mapping[str, Any], model: type[Model]) -> int | None:
+    """Return the revision that a result was saved with, if the model has been corrected since."""
+    revision = saved.get("model", {}).get("revision")
+    if revision is None:  # the first two releases did not write it
+        revision = {"0.1.0": 1, "0.2.0": 2}.get(str(saved.get("dscheck")))
+    return revision if revision is not None and has_corrections_after(model, revision) else None
+
+
+def restore_revision(saved: Mapping[str, Any], model: Model) -> Model:
+    """Return the model as it was when a result was saved."""
+    revision = find_saved_revision(saved, type(model))
+    return model if revision is None else with_revision(model, revision)
 
 
 def read_saved_trace(saved: Mapping[str, Any], source: object) -> tuple[Trace, Finding]:
@@ -216,7 +235,8 @@ class _Replayer:
             loop=self._trace.loop,
         )
         finding = finding and explain_operations(finding, trace)
-        return Replay(trace, self._trace, finding, tuple(self._differences), obstacle)
+        note = describe_former_revision(type(self._system.model))
+        return Replay(trace, self._trace, finding, tuple(self._differences), obstacle, note)
 
     def _find_start(self) -> State:
         """Return the initial state that is most similar to the saved one."""
@@ -246,7 +266,7 @@ class _Replayer:
             if occurrence.enabled and occurrence.exception is None:
                 self._path.append((tree, list(saved.picks), after))
                 self._record_differences(
-                    saved, tell_step(self._system, occurrence, state, after, saved.picks)
+                    saved, build_step(self._system, occurrence, state, after, saved.picks)
                 )
                 return None
             raised = occurrence.exception

@@ -71,6 +71,8 @@ def format_finding(finding: Finding) -> Iterator[Line]:
 def format_replay(outcome: Replay) -> Iterator[Line]:
     """Yield the verdict of a replay, its differences from the saved trace, and the current trace."""
     yield Line("bad" if outcome.finding is not None else "warning", outcome.sentence())
+    if outcome.revision_note:
+        yield Line("warning", f"  {outcome.revision_note}")
     yield from (Line("note", f"  {difference}") for difference in outcome.differences)
     if outcome.obstacle is not None:
         yield Line("note", f"  step {len(outcome.trace.steps) + 1}: {outcome.obstacle}")

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED
+from dscheck.checker.notation.revisions import describe_former_revision, list_advisory_properties
 from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.system import System
-from dscheck.checker.search.accounting import describe_bounds, describe_zero_budgets
+from dscheck.checker.search.accounting import describe_bounds, describe_zero_budgets, find_revision_omissions
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.outcome import find_origin
@@ -110,6 +111,7 @@ class _Prover:
         self._properties = _select_properties(model, request.properties)
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped: list[str] = []
+        self._advisory = list_advisory_properties(type(model)) if request.properties is None else []
         self._surroundings = Surroundings(model)
         self._counters = InductionCounters()
         self._calls = self._audited = 0
@@ -155,7 +157,7 @@ class _Prover:
         return partial(self._build_proof, "proved" if self._is_closed else "domains")
 
     def _check_base_case(self) -> Report:
-        """Run the bounded search. With Houdini, drop each violated lemma and search again."""
+        """Run the bounded search. Search again after dropping a violated lemma or advisory property."""
         request = self._request
         while True:
             self._base = BoundedSearch(self._system, request.search, request.k - 1, self._budget)
@@ -163,18 +165,24 @@ class _Prover:
             report = self._base.report
             kind, tree, _ = report.finding or ("", -1, [])
             violated = self._system.instances[tree]
-            if kind != "always" or not (request.houdini and violated.kind == "lemma"):
+            if kind != "always" or not self._drop_failed([violated.name]):
                 return report
-            self._drop_lemmas([violated.name])
             self._calls += self._system.python_calls
             self._prepare()
 
-    def _drop_lemmas(self, names: Collection[str]) -> None:
-        self._dropped += names
-        self._lemmas = [name for name in self._lemmas if name not in names]
+    def _drop_failed(self, names: Collection[str]) -> bool:
+        """Drop advisory properties and, with Houdini, lemmas among `names`; return whether any was."""
+        lemmas = [name for name in self._lemmas if name in names and self._request.houdini]
+        self._dropped += lemmas
+        self._lemmas = [name for name in self._lemmas if name not in lemmas]
+        kept = [name for name in self._properties if name not in names or name not in self._advisory]
+        has_dropped_property = 0 < len(kept) < len(self._properties)
+        if has_dropped_property:
+            self._properties = kept
+        return bool(lemmas) or has_dropped_property
 
     def _check_inductive_step(self) -> EncodedCti | None:
-        """Return a CTI, if there is one. With Houdini, drop each violated lemma and try again."""
+        """Return a CTI, if there is one. Try again after dropping violated lemmas or advisory properties."""
         assert self._base is not None, "the base case comes first"
         self._domains = Domains(self._base.values())
         while True:
@@ -191,10 +199,8 @@ class _Prover:
                 self._report_progress,
             ).run()
             violated = {instances[tree].name for tree in cti.violated} if cti is not None else set()
-            failed_lemmas = [name for name in self._lemmas if name in violated]
-            if not (self._request.houdini and failed_lemmas):
+            if not self._drop_failed(violated):
                 return cti
-            self._drop_lemmas(failed_lemmas)
 
     def _report_violation(self, report: Report) -> Proof:
         counterexample = build_counterexample(
@@ -227,6 +233,7 @@ class _Prover:
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,
+            revision_note=describe_former_revision(type(self._model)),
             request=self._request,
             stop=stop,
             properties=tuple(self._properties),
@@ -256,9 +263,10 @@ class _Prover:
         """Return the account. If the base case has no state within the bound, nothing was checked."""
         states = self._base_stats.states if self._base_stats is not None else 0
         names = [f"{name} ({kind})" for name, kind in _list_unchecked(self._model, self._properties)]
+        left_out = [Omission(", ".join(names), len(names), "not part of the proof")] if names else []
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", self._counters.checked)) if states else (),
-            left_out=(Omission(", ".join(names), len(names), "not part of the proof"),) if names else (),
+            left_out=(*left_out, *find_revision_omissions(self._model)),
             assumptions=(*describe_bounds(self._model), *describe_zero_budgets(self._model)),
         )
 

@@ -33,6 +33,8 @@ def format_warnings(proof: Proof) -> Iterator[str]:
             "the proof covers only the values seen in the base case: "
             "limit unbounded variables with a @lemma or a @bound"
         )
+    if proof.revision_note:
+        yield proof.revision_note
 
 
 def _join_names(names: tuple[str, ...]) -> str:

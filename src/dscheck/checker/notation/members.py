@@ -1,0 +1,28 @@
+"""The members of model and node classes, in order of definition."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NoReturn
+
+
+class _Absent:
+    """A descriptor that hides an inherited member."""
+
+    def __get__(self, instance: object, owner: type) -> NoReturn:
+        raise AttributeError(f"this revision of {owner.__name__} has no such attribute")
+
+
+ABSENT: Final[Any] = _Absent()
+"""As a class attribute: the class behaves as if its bases had never defined this name."""
+
+
+def list_members(cls: type) -> list[tuple[type, str, Any]]:
+    """Return (defining class, name, value) for each definition, inherited ones first, overridden too."""
+    members: list[tuple[type, str, Any]] = []
+    for base in reversed(cls.__mro__):
+        for name, value in vars(base).items():
+            if value is ABSENT:
+                members = [member for member in members if member[1] != name]
+            else:
+                members.append((base, name, value))
+    return members

@@ -1,0 +1,370 @@
+"""One search with one engine: runs it, checks liveness, audits the footprints and builds the result."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from dscheck._engine import Report, Search
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.properties import SAFETY
+from dscheck.checker.notation.revisions import describe_former_revision
+from dscheck.checker.rules.profiler import MethodCost, list_costs
+from dscheck.checker.rules.surroundings import Surroundings, prepared
+from dscheck.checker.rules.system import System
+from dscheck.checker.search.accounting import build_account, find_untested_durable
+from dscheck.checker.search.checkpoint import (
+    Checkpoint,
+    storage_options,
+)
+from dscheck.checker.search.counterexample import build_counterexample
+from dscheck.checker.search.coverage import collect_goals, count_actions, measure_coverage
+from dscheck.checker.search.graph import StateGraph
+from dscheck.checker.search.growth import find_growing
+from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
+from dscheck.checker.search.omissions import list_advisory
+from dscheck.checker.search.outcome import find_origin
+from dscheck.checker.search.profile import Counters, format_slowest, is_mostly_python
+from dscheck.checker.search.properties import find_vacuous, list_checked_properties
+from dscheck.checker.search.request import (
+    Request,
+)
+from dscheck.checker.search.result import Result, build_empty_result
+from dscheck.checker.search.symbolic.report import SymbolicReport
+from dscheck.checker.search.symmetry import SymmetryReduction
+from dscheck.checker.search.worker_pool import WorkerPool
+from dscheck.checker.traces.finding import Finding
+from dscheck.checker.traces.trace import Trace
+from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.verdict import Verdict
+
+Progress = Callable[[Mapping[str, float]], None]
+"""Called periodically with: states, transitions, depth, frontier, bytes, python_calls, seconds."""
+
+AUDIT_SAMPLE_SIZE: Final = 200
+"""Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
+AUDIT_TIME_SHARE: Final = 0.03
+"""The share of a time limit that is reserved, so that a search that times out is still audited."""
+_MIN_SECONDS: Final = 0.001
+"""The time limit of a search that starts after the time is up. A limit must be positive."""
+
+
+class Exploration:
+    """The state of one search with one engine."""
+
+    def __init__(
+        self,
+        model: Model,
+        request: Request,
+        budget: Budget,
+        workers: int,
+        checkpoint: Checkpoint | None,
+        pool: WorkerPool | None,
+    ) -> None:
+        self._budget = budget
+        self._seconds = request.time and max(request.time - budget.elapsed(), _MIN_SECONDS)
+        share = 1.0 if request.audit == "none" else 1.0 - AUDIT_TIME_SHARE
+        self._engine_budget = Budget(Limits(seconds=self._seconds and self._seconds * share))
+        self._model, self._request, self._workers = model, request, workers
+        self._checkpoint, self._pool = checkpoint, pool
+        self._surroundings = prepared.get() or Surroundings(model)
+        self._discarded_calls = 0
+
+    def _reset_system(self) -> None:
+        """Create a system without any footprints."""
+        self._system = System(
+            self._model,
+            properties=self._request.properties,
+            seed=self._request.seed,
+            surroundings=self._surroundings,
+            direct=self._request.direct,
+            legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
+        )
+
+    def _prepare(self) -> None:
+        """Create a search with the present symmetry classes. Without any, return to a paused search.
+
+        Footprints are kept, unless there is a checkpoint: a resumed process starts without them too.
+        """
+        reduction, is_used = self._reduction, self._system.has_symmetry or self._system.python_calls
+        if reduction.has_failed or (self._checkpoint is not None and is_used):
+            self._discarded_calls = self._python_calls if self._system.has_symmetry else 0
+            reduction.paused, reduction.has_failed = None, False
+            self._reset_system()
+        self._system.disable_symmetry()
+        self._search: Search | None = None
+        if reduction.classes:
+            self._system.enable_symmetry(reduction.classes, reduction.max_comparisons)
+        elif reduction.paused is not None:
+            self._search = reduction.paused
+            return
+        spec = self._system.spec
+        abstract = (spec.rules, spec, spec.initial) if spec is not None else None
+        if self._request.engine != "symbolic":
+            system = self._system
+            direct = system.direct if self._request.walks is None else None
+            self._search = Search(
+                system.rules, system, system.initial, workers=self._workers, spec=abstract, direct=direct
+            )
+
+    def run(self, progress: Progress | None) -> Result:
+        """Search, check liveness, audit, and return the result."""
+
+        def report_progress(counters: dict[str, int]) -> None:
+            assert progress is not None
+            seconds, in_python = self._budget.elapsed(), self._python_seconds
+            slowest = format_slowest(self._costs, in_python) if is_mostly_python(in_python, seconds) else ""
+            progress(Counters({**counters, "python_calls": self._python_calls, "seconds": seconds}, slowest))
+
+        report, audited, stop, liveness = None, (0, False), "", None
+        try:
+            with enforce_limits(self._seconds, self._request.memory) as enforced:
+                self._budget.watchdog = enforced.watchdog
+                self._reset_system()
+                self._reduction = SymmetryReduction(self._system, self._request)
+                self._reduction.can_pause = self._checkpoint is None and self._pool is None
+                if self._checkpoint is not None:
+                    self._checkpoint.restore_symmetry(self._reduction, self._system)
+                while report is None:
+                    with self._reduction.fall_back_on_error():
+                        self._prepare()
+                        report = self._run_engine(report_progress if progress else None)
+                        report = self._reduction.accept_or_refine(self._system, self._search, report)
+                    if report is None and self._checkpoint is not None:
+                        self._checkpoint.restart(self._reduction)
+                if report.finding is None:
+                    liveness = self._check_liveness(report, report_progress if progress else None)
+                stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
+                audited = self._audit()
+        except LimitReached as reached:
+            stop = stop or reached.limit
+        except KeyboardInterrupt:
+            stop = stop or self._budget.resolve_stop("interrupted")
+        if report is None:
+            seconds = self._budget.elapsed()
+            return build_empty_result(self._model, self._request, stop, seconds, self._checkpoint_folder)
+        return self._build_result(report, stop, audited, liveness)
+
+    @property
+    def _checkpoint_folder(self) -> str:
+        return "" if self._checkpoint is None else str(self._checkpoint.folder)
+
+    @property
+    def _systems(self) -> list[System]:
+        """The systems of the model and, if there is one, of the abstract model."""
+        return [self._system] if self._system.spec is None else [self._system, self._system.spec]
+
+    @property
+    def _python_calls(self) -> int:
+        return self._discarded_calls + sum(system.python_calls for system in self._systems)
+
+    @property
+    def _python_seconds(self) -> float:
+        return sum(system.python_seconds for system in self._systems)
+
+    @property
+    def _costs(self) -> tuple[MethodCost, ...]:
+        return list_costs(
+            ("" if system is self._system else f"{system.model}.", system.profiler)
+            for system in self._systems
+        )
+
+    def _run_engine(self, progress: Callable[[dict[str, int]], None] | None) -> Report | SymbolicReport:
+        request, seconds = self._request, self._engine_budget.seconds_left
+        if self._search is None:
+            # imported lazily: most searches are explicit
+            from dscheck.checker.search.symbolic.explore import SymbolicSearch
+
+            return SymbolicSearch(self._system, request).run(seconds, request.memory, progress)
+        if request.walks is not None:
+            return self._search.walks(
+                walks=request.walks,
+                length=request.length,
+                seed=request.seed,
+                seconds=seconds,
+                memory=request.memory,
+                deadlock=request.deadlock,
+                pool=self._pool,
+                progress=progress,
+            )
+        threshold, can_pause = self._reduction.state_threshold, self._reduction.can_pause
+        with storage_options(self._checkpoint, request.disk, self._system) as storage_arguments:
+            return self._search.breadth_first(
+                depth=request.depth,
+                states=request.states or (None if can_pause else threshold),
+                pause_states=threshold if can_pause else None,
+                seconds=seconds,
+                memory=request.memory,
+                deadlock=request.deadlock,
+                pool=None if threshold else self._pool,  # a small search needs no cluster
+                progress=self._checkpoint.wrap_progress(progress) if self._checkpoint else progress,
+                **storage_arguments,
+            )
+
+    def _check_liveness(
+        self, report: Report | SymbolicReport, progress: Callable[[dict[str, int]], None] | None
+    ) -> LivenessResult | None:
+        """Check the liveness properties if the search has finished. Return None if there are none."""
+        names = list_liveness_properties(self._system)
+        if not names:
+            return None
+        if report.stop not in ("exhausted", "depth"):
+            return LivenessResult(report.stop, names)
+        limits: dict[str, Any] = {"memory": self._request.memory, "seconds": self._engine_budget.seconds_left}
+        bounded = report.stop == "exhausted" and report.pruned > 0
+        if isinstance(report, SymbolicReport):
+            from dscheck.checker.search.symbolic import liveness as symbolic  # imported lazily
+
+            liveness = symbolic.check_liveness(report.sets, bounded=bounded, progress=progress, **limits)
+        else:
+            assert self._search is not None
+            liveness = check_liveness(
+                self._system, self._search, bounded=bounded, progress=progress, **limits
+            )
+        if liveness.stop == "exhausted" and report.stop == "depth":
+            reason = f"a counterexample may be longer than depth {report.depth}"
+            liveness = replace(liveness, untested=dict.fromkeys(names, reason))
+        return replace(liveness, stop=report.stop) if liveness.stop == "exhausted" else liveness
+
+    def _audit(self) -> tuple[int, bool]:
+        """Return the number of footprints that were run again, and whether the audit finished."""
+        audit = self._request.audit
+        if audit == "none":
+            return 0, True
+        try:
+            audited = self._system.audit(
+                AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
+            )
+        except KeyboardInterrupt:  # the result of the search remains valid
+            return 0, False
+        return audited, not self._budget.is_expired
+
+    def _build_result(
+        self,
+        report: Report | SymbolicReport,
+        stop: str,
+        audited: tuple[int, bool],
+        liveness: LivenessResult | None,
+    ) -> Result:
+        system, request, seconds = self._system, self._request, self._budget.elapsed()
+        store = report if isinstance(report, SymbolicReport) else self._search
+        assert store is not None
+        goals = collect_goals(system, store, report, request.properties)
+        advisory = list_advisory(system.model, request)
+        missed = [goal.name for goal in goals if not goal.reached and goal.name not in advisory]
+        trace, finding, is_unminimized = self._build_counterexample(report)
+        if liveness is not None and liveness.finding is not None:
+            trace, finding = liveness.trace, liveness.finding
+        is_unminimized |= liveness is not None and liveness.has_untraced_violation
+        if finding is None and missed and stop == "exhausted":
+            finding = Finding("sometimes", missed[0])
+        properties = list_checked_properties(system, request.properties)
+        is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
+        states = None if request.walks is not None else store
+        graph = None
+        if isinstance(states, Search) and isinstance(report, Report) and self._pool is None:
+            graph = StateGraph(system, states, sum(report.stored))
+        unchecked = () if liveness is None else liveness.unchecked
+        if self._reduction.classes:  # only canonical states have indices
+            goals, graph = tuple(replace(goal, state=None) for goal in goals), None
+        result = Result(
+            verdict=Verdict.UNDECIDED,
+            origin=find_origin(type(system.model)),
+            params=system.model.params,
+            revision_note=_describe_revision(system.model, self._checkpoint),
+            request=request,
+            stop=stop,
+            finding=finding,
+            trace=trace,
+            states=report.states,
+            transitions=report.transitions,
+            depth=report.depth,
+            levels=tuple(report.levels),
+            frontier=report.frontier,
+            pruned=report.pruned,
+            terminal_states=report.ended,
+            actions=count_actions(system, report.taken),
+            properties=properties,
+            goals=goals,
+            vacuous=find_vacuous(system, properties, report.ended if request.deadlock else None),
+            growing=self._find_growing(report) if is_incomplete else (),
+            unchecked_liveness=unchecked,
+            undecided={} if liveness is None else liveness.untested,
+            stuck=0 if liveness is None else liveness.stuck,
+            coverage=measure_coverage(system, states, report, goals) if request.coverage else None,
+            counts=_count_states(system, report),
+            python_calls=self._python_calls,
+            python_seconds=self._python_seconds,
+            profile=self._costs,
+            audited=audited[0],
+            audit_is_complete=audited[1],
+            seconds=seconds + (report.previous_seconds if isinstance(report, Report) else 0.0),
+            checkpoint=self._checkpoint_folder,
+            checkpoint_error=(isinstance(report, Report) and report.journal_error) or "",
+            store_bytes=report.bytes,
+            nodes=report.nodes if isinstance(report, SymbolicReport) else None,
+            trace_unminimized=is_unminimized,
+            symmetry=self._reduction.summarize(report),
+            cluster=self._pool.stats if self._pool else None,
+            graph=graph,
+        )
+        return _add_verdict(system, result)
+
+    def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
+        if self._search is None or self._request.walks is not None or not isinstance(report, Report):
+            return ()
+        try:
+            return find_growing(self._system, self._search, report.stored)
+        except KeyboardInterrupt:  # the result of the search remains valid
+            return ()
+
+    def _build_counterexample(
+        self, report: Report | SymbolicReport
+    ) -> tuple[Trace | None, Finding | None, bool]:
+        """Return the fields of a `Counterexample`; the trace and finding are None if there is none."""
+        if report.finding is None:
+            return None, None, isinstance(report, SymbolicReport) and report.has_untraced_violation
+        seconds, is_exhaustive = self._budget.seconds_left, self._request.walks is None
+        return build_counterexample(self._system, report, seconds=seconds, minimize=is_exhaustive)
+
+
+def _describe_revision(model: Model, checkpoint: Checkpoint | None) -> str:
+    note = describe_former_revision(type(model))
+    if checkpoint is not None and checkpoint.has_former_revision:
+        return f"{note}; to check that, start again with another checkpoint folder"
+    return note
+
+
+def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, int | None]:
+    """Return the number of states that satisfy each @counted method; None for random walks."""
+    if report.stop == "walks":
+        return dict.fromkeys(system.counted)
+    counts = [*report.counted, *[0] * len(system.counted)]  # the engine omits trailing zeros
+    return dict(zip(system.counted, counts, strict=False))
+
+
+def _add_verdict(system: System, result: Result) -> Result:
+    """Add the account, and the verdict that follows from it or from the finding."""
+    account = build_account(system, result)
+    if result.finding is not None:
+        verdict = Verdict.INVALID if result.finding.kind == "fault" else Verdict.VIOLATED
+    else:
+        is_incomplete = bool(result.unchecked_liveness) or _depends_on_liveness(system.model, result)
+        verdict = account.verdict(complete=result.is_finished and not is_incomplete)
+    return replace(
+        result, verdict=verdict, account=account, untested_durable=find_untested_durable(system.model)
+    )
+
+
+def _depends_on_liveness(model: Model, result: Result) -> bool:
+    """Return whether a depth limit leaves open what the search is about.
+
+    That is a liveness property that was selected or that a mutant names, or any if no safety was tested.
+    """
+    if not (open_names := result.undecided_by_depth):
+        return False
+    vacuous = dict(result.vacuous)
+    has_safety = any(one.kind in SAFETY and one.name not in vacuous for one in result.properties)
+    is_requested = result.request.selected is not None or model.breaks in open_names
+    return is_requested or not (has_safety or result.request.deadlock)

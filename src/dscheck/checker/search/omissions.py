@@ -1,0 +1,51 @@
+"""Properties that a catalogue model has gained, and that a search leaves out to stay possible or correct."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from dscheck.checker.notation.revisions import list_advisory_properties, list_new_properties
+from dscheck.checker.rules.system import list_default_properties
+from dscheck.checker.search.symmetry import list_unsupported
+from dscheck.common.account import Omission
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.search.request import Request
+    from dscheck.checker.traces.finding import Finding
+
+
+def list_advisory(model: Model, request: Request) -> list[str]:
+    """Return the properties whose failure is no violation. A selected property always counts."""
+    return list_advisory_properties(type(model)) if request.selected is None else []
+
+
+def find_failed(finding: Finding | None, names: Collection[str]) -> str | None:
+    """Return the one of these properties that is violated or has raised an exception."""
+    name = finding and finding.name.partition("(")[0]  # an exception has the label of the instance
+    return name if name in names else None
+
+
+def omit_properties(model: Model, request: Request, failed: Collection[str]) -> Request:
+    """Leave out advisory properties that have failed, and new ones that symmetry reduction rules out."""
+    if request.properties is not None:
+        return request
+    unsupported = {declared.name for declared in list_unsupported(model)}
+    if request.symmetry != "on" or not unsupported <= set(list_new_properties(type(model))):
+        unsupported = set()
+    names = list_default_properties(model)
+    if not (dropped := [name for name in names if name in failed or name in unsupported]):
+        return request
+    reasons, remedies = [], []
+    if failed:
+        reasons.append("false for this subclass, but specific to the catalogue's implementation")
+        remedies.append(f"see the counterexample with --property {next(iter(failed))}")
+    if unsupported:
+        reasons.append("not with symmetry reduction")
+        remedies.append("leave out --symmetry on")
+    omission = Omission(", ".join(dropped), len(dropped), "; or ".join(reasons), ", or ".join(remedies))
+    return replace(
+        request, properties=tuple(name for name in names if name not in dropped), omission=omission
+    )

@@ -1,0 +1,93 @@
+"""The changes of catalogue models since their first release.
+
+A released model never changes in place: a change makes a new revision, and the former one stays available for
+stored files and subclasses. To make one, append a `Change` to the model's entry. If it does more than add
+properties, also write the module `MODEL_N.py`, with subclasses that restore revision N.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from dscheck.checker.notation.revisions import Change
+
+CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
+    "abd_register": (Change(advisory="propagates"),),
+    "batch_transactions": (Change(advisory="times_out_in_progress is_refused"),),
+    "bulkhead": (Change(advisory="within_size"),),
+    "byzantine_broadcast": (Change(advisory="traitors_take_effect"),),
+    "change_feed": (Change(required="only_committed in_order", advisory="rolls_back"),),
+    "circuit_breaker": (Change(advisory="open_rejects opens_at_the_threshold outcomes_count"),),
+    "cqrs_projection": (Change(advisory="one_is_live reads_the_last_write"),),
+    "crdt_set": (Change(advisory="tombstones_hide"),),
+    "cursor_pagination": (Change(advisory="finishes"),),
+    "dual_write": (Change(advisory="logged_once"),),
+    "dynamo_transactions": (Change(advisory="in_timestamp_order ledger_is_final reads_a_write"),),
+    "gossip_membership": (Change(advisory="incarnations_are_own"),),
+    "hanging_transaction": (Change(advisory="commits_after_a_marker"),),
+    "idempotent_receiver": (
+        Change(
+            advisory="within_window",
+            correction="its network loses and duplicates messages, and the sender retries",
+        ),
+    ),
+    "isolation": (Change(required="serializable reads_a_snapshot", advisory="reads_a_commit"),),
+    "leader_lease": (Change(advisory="renews successor_has_the_write"),),
+    "load_levelling_queue": (Change(advisory="sheds_all_expired sheds_only_expired absorbs_a_burst"),),
+    "multi_paxos": (Change(advisory="chooses_commands"),),
+    "multi_region_failover": (Change(advisory="only_the_primary_writes all_replicated"),),
+    "parallel_commit": (Change(advisory="commits_in_the_last_attempt"),),
+    "paxos_commit": (Change(advisory="aborts_after_a_takeover"),),
+    "payment_ledger": (Change(required="no_overdraft", advisory="only_on_request"),),
+    "peterson": (Change(advisory="enters_without_contention releases"),),
+    "primary_backup": (Change(advisory="acknowledges"),),
+    "quorum_register": (Change(advisory="propagates"),),
+    "raft": (
+        Change(
+            advisory="follower_commits changes_leader", correction="its properties cover the history of a run"
+        ),
+    ),
+    "raft_membership": (
+        Change(
+            required="state_machine_safety members_are_distinct election_safety",
+            advisory="adds_a_server",
+            correction="nothing_lost covers the leader of the commit's own term",
+        ),
+    ),
+    "raft_prevote": (
+        Change(required="election_restriction", advisory="only_leaders_write replicates stands_in_vain"),
+    ),
+    "read_replica_cache": (Change(required="nothing_invented"),),
+    "ring_election": (Change(advisory="terminates"),),
+    "saga": (Change(required="outcome_is_final", advisory="commits compensates"),),
+    "schema_migration": (Change(advisory="stays_dropped"),),
+    "service_registry": (Change(required="healthy_stay_listed can_be_called"),),
+    "shard_migration": (Change(required="nothing_invented"),),
+    "snapshot_isolation": (Change(advisory="commits_once reads_a_write aborts"),),
+    "split_brain": (Change(advisory="successor_writes"),),
+    "strangler_cutover": (Change(required="nothing_invented"),),
+    "table_format_commit": (
+        Change(
+            advisory="lists_only_commits outcome_is_final collects_an_orphan terminates",
+            correction="a job need not fail",
+        ),
+    ),
+    "three_phase_commit": (Change(required="validity non_blocking"),),
+    "transactional_outbox": (Change(advisory="outbox_drains"),),
+    "truetime_commit_wait": (
+        Change(advisory="run_in_sequence", correction="commit wait was one tick too short"),
+    ),
+    "url_frontier": (Change(advisory="stored_once"),),
+    "viewstamped_replication": (
+        Change(
+            advisory="normal_in_its_view append_only commits_without follows_a_new_view recovers",
+            correction="nothing_lost covers backups, and the view of the commit",
+        ),
+    ),
+    "webhook_delivery": (Change(advisory="all_acknowledged"),),
+    "work_queue": (Change(advisory="gets_its_tries settled_is_final"),),
+    "write_through": (Change(required="writes_through", advisory="loads_after_a_miss"),),
+    "xa_recovery": (Change(required="outcome_is_final", advisory="log_is_truncated"),),
+}
+"""By model. The first change leads from revision 1 to revision 2."""

@@ -1,0 +1,12 @@
+"""Revision 1 of `table_format_commit`: `fail` is a fair action."""
+
+from __future__ import annotations
+
+from dscheck import action
+from dscheck.models.transactions.table_format_commit import Job, TableFormatCommit
+
+
+class TableFormatCommit1(TableFormatCommit):
+    @action
+    def fail(self, j: Job) -> None:
+        super().fail(j)

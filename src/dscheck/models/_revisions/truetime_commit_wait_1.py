@@ -1,0 +1,26 @@
+"""Revision 1 of `truetime_commit_wait`: the wait ends at the timestamp, and two timestamps may be equal."""
+
+from __future__ import annotations
+
+from dscheck.models.transactions.truetime_commit_wait import (
+    Transaction,
+    TruetimeCommitWait,
+    WaitsByItsOwnClock,
+)
+
+
+class TruetimeCommitWait1(TruetimeCommitWait):
+    def setup(self) -> None:
+        super().setup()
+        self.longest = self.transactions * 2 * self.uncertainty
+
+    def is_past(self, t: Transaction, time: int) -> bool:
+        return self.earliest(t) >= time
+
+    def in_order(self, t: Transaction, old: Transaction) -> bool:
+        return old not in t.before or old.time <= t.time
+
+
+class WaitsByItsOwnClock1(WaitsByItsOwnClock):
+    def is_past(self, t: Transaction, time: int) -> bool:
+        return self.clock(t) >= time

@@ -1,0 +1,12 @@
+"""Revision 1 of `viewstamped_replication`: `nothing_lost` covers only primaries of later views."""
+
+from __future__ import annotations
+
+from dscheck.models.replication._viewstamped_parts import Replica
+from dscheck.models.replication.viewstamped_replication import ViewstampedReplication
+
+
+class ViewstampedReplication1(ViewstampedReplication):
+    def nothing_lost(self, r: Replica) -> bool:
+        leads = r.status == "normal" and r is self.primary(r.view) and r.view > self.told_in
+        return not leads or r.log[: len(self.committed)] == self.committed

@@ -1,0 +1,33 @@
+"""An archive with the saved counterexample of each mutant in the catalogue."""
+
+from __future__ import annotations
+
+import json
+from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
+
+from dscheck import explore, models
+from dscheck.checker.catalogue import model_class
+
+ARCHIVE = "counterexamples.zip"
+
+
+def write(release):
+    with ZipFile(release / ARCHIVE, "w") as archive:
+        for name in models.names():
+            for mutant in model_class(name).mutants:
+                saved = explore(mutant(**mutant.caught.params)).to_json()
+                saved["model"]["file"] = saved["model"]["module"].replace(".", "/") + ".py"
+                for checked in saved["covered"]["promises"]:
+                    checked["file"] = saved["model"]["file"]
+                if saved["trace"] is not None:  # an unreached goal has none
+                    archive.writestr(ZipInfo(f"{name}:{mutant.__name__}"), json.dumps(saved), ZIP_DEFLATED)
+
+
+def list_names(release):
+    with ZipFile(release / ARCHIVE) as archive:
+        return archive.namelist()
+
+
+def read(release, name):
+    with ZipFile(release / ARCHIVE) as archive:
+        return json.loads(archive.read(name))

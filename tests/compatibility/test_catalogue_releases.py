@@ -1,0 +1,97 @@
+"""Each catalogue model stays as a release had it: for its checkpoints, counterexamples and subclasses."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from pathlib import Path
+
+import pytest
+
+from compatibility import catalogue_checkpoints as checkpoints
+from compatibility import catalogue_counterexamples as counterexamples
+from compatibility import catalogue_subclasses as subclasses
+from dscheck import Verdict, explore, replay
+from dscheck.checker.catalogue import model_class
+from dscheck.checker.notation.revisions import find_revision
+from dscheck.models import at_revision
+
+RELEASES = Path(__file__).with_name("releases")
+LATEST_REVISION = {"998f328": 1, "f25ede26": 2}
+RECORDS = {release: subclasses.read(RELEASES / release) for release in LATEST_REVISION}
+
+
+def each(list_names):
+    cases = [(release, name) for release in LATEST_REVISION for name in list_names(RELEASES / release)]
+    return pytest.mark.parametrize(("release", "name"), cases)
+
+
+def as_released(model, release):
+    return at_revision(model, min(LATEST_REVISION[release], find_revision(model)))
+
+
+@pytest.mark.sampled(20)
+@each(checkpoints.list_names)
+def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
+    folder = checkpoints.extract(RELEASES / release, name, tmp_path)
+    resumed = explore(name, states=2 * checkpoints.STATES, checkpoint=folder)
+    new = explore(as_released(model_class(name), release), states=2 * checkpoints.STATES)
+    assert (resumed.origin, resumed.properties) == (new.origin, new.properties)
+    assert (resumed.verdict, resumed.levels, resumed.transitions) == (
+        new.verdict,
+        new.levels,
+        new.transitions,
+    )
+
+
+def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
+    folder = checkpoints.extract(RELEASES / "998f328", "lamport_mutex", tmp_path)
+    assert explore("lamport_mutex", states=2 * checkpoints.STATES, checkpoint=folder).stop == "states"
+    assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
+
+
+@pytest.mark.sampled(40)
+@each(counterexamples.list_names)
+def test_a_counterexample_replays_step_by_step(release, name):
+    saved = counterexamples.read(RELEASES / release, name)
+    outcome = replay(saved, model_class(name)(**saved["model"]["params"]))
+    assert (outcome.verdict, outcome.differences) == (Verdict.VIOLATED, ())
+    assert outcome.finding.name == saved["finding"]["name"]
+
+
+@pytest.mark.slow
+@each(subclasses.read)
+def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, name, tmp_path):
+    record = RECORDS[release][name]
+    subclass = subclasses.define(name, record["methods"], tmp_path)
+    result, called = subclasses.search(as_released(subclass, release))
+    assert (str(result.verdict), list(result.levels)) == (record["verdict"], record["levels"])
+    assert [checked.name for checked in result.properties] == record["properties"].split()
+    assert called == record["called"].split()
+    if find_revision(subclass) > LATEST_REVISION[release]:
+        result, called = subclasses.search(subclass)
+        assert (result.finding, result.account.left_out) == (None, ())
+        assert set(called) >= set(record["called"].split())
+
+
+def is_latest(release, name):
+    return find_revision(model_class(name)) <= LATEST_REVISION[release]
+
+
+def test_the_counts_of_a_released_revision_stay_pinned():
+    """tests/models/test_catalogue.py searches them."""
+    latest = [(release, name) for release in RECORDS for name in RECORDS[release] if is_latest(release, name)]
+    assert len(latest) > len(RECORDS["f25ede26"])
+    for release, name in latest:
+        pinned = [asdict(count) for count in model_class(name).pinned]
+        assert [count for count in RECORDS[release][name]["pinned"] if count not in pinned] == [], name
+
+
+@pytest.mark.slow
+@each(lambda folder: [name for name in RECORDS[folder.name] if not is_latest(folder.name, name)])
+def test_a_former_revision_has_the_counts_of_its_release(release, name):
+    counts = sorted(RECORDS[release][name]["pinned"], key=lambda count: count["states"])
+    for count in [counts[0], *(count for count in counts[1:] if count["states"] < 70_000)]:
+        model = as_released(model_class(name), release)(**count["params"])
+        result = explore(model, depth=count["depth"], symmetry="off")
+        assert (result.finding, result.states) == (None, count["states"])
+        assert count["transitions"] in (None, result.transitions)

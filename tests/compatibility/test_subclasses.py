@@ -1,0 +1,308 @@
+"""A correct subclass of a catalogue model holds, whatever a later revision has added to the model."""
+
+from __future__ import annotations
+
+import pytest
+
+from dscheck import (
+    Verdict,
+    action,
+    always,
+    budget,
+    durable,
+    each,
+    eventually,
+    explore,
+    mutant,
+    mutate,
+    prove,
+    require,
+    var,
+    volatile,
+)
+from dscheck.checker.search.symmetry import NotSymmetric
+from dscheck.models import at_revision
+from dscheck.models.commit.three_phase_commit import Participant, ThreePhaseCommit
+from dscheck.models.consensus.raft import Raft, Server
+from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver, Number, Receiver, Sender
+from dscheck.models.services.bulkhead import Bulkhead
+from dscheck.models.services.saga import Saga, Trip
+
+SMALL_RAFT = {"nodes": 2, "terms": 1, "crashes": 0}
+
+
+class KeepsAll(IdempotentReceiver):
+    def remember(self, r: Receiver, number: Number) -> None:
+        r.remembered.add(number)
+
+
+def left_out(result):
+    return [omission.what for omission in result.account.left_out]
+
+
+@pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
+def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
+    result = explore(KeepsAll, engine=engine, losses=0, duplicates=0)
+    assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
+    assert (
+        "not checked: within_window; see the counterexample with --property within_window" in result.warnings
+    )
+
+
+def test_an_advisory_property_counts_if_it_is_selected_or_declared_again():
+    class Bounded(KeepsAll):
+        within_window = IdempotentReceiver.within_window
+
+    assert explore(KeepsAll, properties=["within_window"]).verdict is Verdict.VIOLATED
+    assert explore(Bounded).finding.name == "within_window"
+
+
+def test_an_advisory_property_does_not_hide_a_later_violation():
+    class RepeatsTheLast(KeepsAll):
+        def is_new(self, r: Receiver, number: Number) -> bool:
+            return len(r.remembered) == 3 or super().is_new(r, number)
+
+    assert explore(RepeatsTheLast).finding.name == "nothing_twice"
+
+
+def test_an_advisory_property_may_raise():
+    class Counts(Receiver):
+        remembered: int = durable(0)
+
+    class InOrder(IdempotentReceiver):
+        receiver_class = Counts
+
+        def may_send(self, s: Sender, number: Number) -> bool:
+            return len(s.answered) == s.sent
+
+        def is_new(self, r: Receiver, number: Number) -> bool:
+            return number > r.remembered
+
+        def remember(self, r: Receiver, number: Number) -> None:
+            r.remembered = number
+
+    result = explore(InOrder, orders=2)
+    assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
+
+
+def test_a_checkpoint_resumes_without_the_advisory_property_that_failed(tmp_path):
+    whole = explore(KeepsAll)
+    first = explore(KeepsAll, states=whole.states - 10, checkpoint=tmp_path)
+    assert (first.stop, left_out(first)) == ("states", ["within_window"])
+    resumed = explore(KeepsAll, checkpoint=tmp_path)
+    assert (resumed.verdict, resumed.levels, left_out(resumed)) == (
+        whole.verdict,
+        whole.levels,
+        left_out(whole),
+    )
+
+
+def test_a_proof_leaves_out_an_advisory_property_that_fails():
+    class Borrows(Bulkhead):
+        def setup(self) -> None:
+            super().setup()
+            for pool in self.taken:
+                self.taken[pool] = self.size + 1
+
+        @always
+        def positive(self) -> bool:
+            return self.size > 0
+
+        spared = None
+
+    proof = prove(Borrows)
+    assert (proof.verdict, proof.properties) == (Verdict.HOLDS, ("positive",))
+    assert "within_size" in left_out(proof)[0]
+    assert prove(Borrows, properties=["within_size"]).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+def test_an_advisory_property_catches_generated_mutants():
+    class Same(IdempotentReceiver):
+        pass
+
+    reports = [
+        mutate(model(orders=2, window=1), select=lambda one: "remember" in one.key, workers=1)
+        for model in (Same, IdempotentReceiver)
+    ]
+    assert reports[0].catches == reports[1].catches
+    assert reports[0].catches["within_window"] > 0
+
+
+def test_an_unreached_advisory_goal_is_a_warning():
+    class OwnElection(Raft):
+        def become_leader(self, s: Server) -> None:
+            require(s.role == "candidate" and len(s.votes) == self.nodes)
+            s.role, s.votes = "leader", set()
+            s.next, s.match = each(len(s.log) + 1), each(0)
+
+    result = explore(OwnElection, nodes=2, crashes=0)
+    assert (result.verdict, result.unreached) == (Verdict.HOLDS, ("changes_leader",))
+    assert result.warnings[0].startswith("the goal changes_leader was not reached")
+
+
+class AbortsAfterCommit(Saga):
+    def give_up(self, t: Trip) -> None:
+        t.state = "giving up"
+
+
+def test_a_required_property_is_advisory_for_a_subclass_with_its_own_specification():
+    original = [one.name for one in explore(at_revision(Saga, 1), services=1).properties]
+    own = type("Own", (AbortsAfterCommit,), dict.fromkeys(original))
+    assert explore(AbortsAfterCommit, services=1).finding.name == "outcome_is_final"
+    assert explore(own, services=1).verdict is Verdict.HOLDS
+
+
+def test_a_mutant_is_caught_by_the_property_that_it_names():
+    class Base(KeepsAll):
+        pass
+
+    @mutant(of=Base, breaks="within_window")
+    class Grows(Base):
+        pass
+
+    assert explore(Grows).finding.name == "within_window"
+
+
+@pytest.mark.parametrize(
+    ("name", "member"),
+    [
+        ("elections", durable(0)),
+        ("commits", var(frozenset())),
+        ("logs", volatile([])),
+        ("applied", volatile(0)),
+        ("prefixes", lambda self: []),
+        ("reset_progress", lambda self: None),
+        ("terms_led", 0),
+    ],
+)
+def test_a_node_keeps_a_name_that_a_later_revision_added(name, member):
+    class Mine(Raft):
+        server = type("Own", (Server,), {name: member})
+
+    result = explore(Mine, **SMALL_RAFT)
+    assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
+    assert result.states == explore(at_revision(Raft, 1), **SMALL_RAFT).states
+    assert result.warnings[-1].endswith(f"rename Own.{name}")
+    assert left_out(result) == ["follower_commits, changes_leader"]
+
+
+def test_a_bug_is_found_in_the_former_revision():
+    class Applying(Server):
+        applied: int = volatile(0)
+
+    class VotesTwice(Raft):
+        server = Applying
+
+        def may_vote(self, s, m):
+            return True
+
+    result = explore(VotesTwice, terms=1, crashes=0)
+    assert (result.finding.name, result.origin.revision) == ("election_safety", 1)
+
+
+def test_an_override_of_a_new_helper_stays_an_override():
+    class NeverCommits(Server):
+        def commit_up_to(self, index: int) -> None:
+            pass
+
+    class Stuck(Raft):
+        server = NeverCommits
+
+    result = explore(Stuck, **SMALL_RAFT)
+    assert (result.finding.name, result.origin.revision) == ("commits", 2)
+
+
+def test_a_subclass_that_uses_new_members_keeps_the_latest_revision():
+    class Recording(Server):
+        def reset_progress(self, next_index: int) -> None:
+            self.next, self.match = each(next_index), each(0)
+
+    class Mine(Raft):
+        server = Recording
+
+        def become_leader(self, s: Server) -> None:
+            require(s.role == "candidate" and self.is_majority(s.votes, Server))
+            s.role, s.votes = "leader", set()
+            s.reset_progress(len(s.log) + 1)
+            s.elections |= {(s.term, s.log)}
+
+    result = explore(Mine, **SMALL_RAFT)
+    assert (result.states, result.origin.revision) == (explore(Raft, **SMALL_RAFT).states, 2)
+
+
+class Flooded(IdempotentReceiver):
+    network = "persistent"
+
+
+class OwnBudget(IdempotentReceiver):
+    network = "set"
+    drops: int = budget("lose", 0)
+
+
+class CountsDuplicates(IdempotentReceiver):
+    duplicates: int = var(0)
+
+
+class HasAHelper(IdempotentReceiver):
+    def within_window(self, r: Receiver, number: int) -> bool:
+        return number > r.latest - self.window
+
+    def is_new(self, r: Receiver, number: Number) -> bool:
+        return self.within_window(r, number) and number not in r.remembered
+
+
+class HasAnotherHelper(IdempotentReceiver):
+    def resend(self, s: Sender, number: Number) -> bool:
+        return number <= s.sent
+
+    def may_send(self, s: Sender, number: Number) -> bool:
+        return not self.resend(s, number) and super().may_send(s, number)
+
+
+@pytest.mark.parametrize("model", [Flooded, OwnBudget, CountsDuplicates, HasAHelper, HasAnotherHelper])
+@pytest.mark.parametrize("engine", ["explicit", "auto"])
+def test_a_model_that_conflicts_with_a_later_revision_gets_the_former(model, engine):
+    result = explore(model, engine=engine)
+    assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
+    assert "conflicts with the subclass" in result.warnings[-1]
+    assert isinstance(model(), model)
+
+
+def test_new_budgets_and_actions_can_be_replaced():
+    class Reliable(IdempotentReceiver):
+        losses = None
+        duplicates: int = budget("duplicate", 0)
+
+        @action
+        def resend(self) -> None:
+            require(False)
+
+    result = explore(Reliable)
+    assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 2)
+
+
+@pytest.mark.parametrize(
+    ("name", "names"),
+    [
+        ("three_phase_commit", "non_blocking"),
+        ("circuit_breaker", "opens_at_the_threshold, outcomes_count"),
+        ("table_format_commit", "outcome_is_final, terminates"),
+    ],
+)
+def test_new_properties_do_not_prevent_symmetry_reduction(name, names):
+    result = explore(name, symmetry="on")
+    assert (result.verdict, result.symmetry is not None) == (Verdict.HOLDS, True)
+    assert f"{names} (not with symmetry reduction)" in str(result)
+    assert not explore(name).account.left_out
+
+
+def test_symmetry_reduction_does_not_leave_out_a_subclass_s_own_property():
+    class Own(ThreePhaseCommit):
+        @eventually
+        def non_blocking(self, p: Participant) -> bool:
+            return False
+
+    assert explore(Own).verdict is Verdict.VIOLATED
+    with pytest.raises(NotSymmetric, match="non_blocking"):
+        explore(Own, symmetry="on")
