@@ -2,20 +2,29 @@
 
 Every mapping goes from the former name to the current one.  Aliases never warn, so that code that runs with
 `-W error` keeps working.  Former command-line flags are the `aliases` of `cli.help_sections.Option`.
+
+A new name in a base class can also break a subclass that has it already; `separate_members` prevents that.
 """
 
 from __future__ import annotations
 
+import dis
+import inspect
 import sys
 from abc import ABCMeta
-from collections.abc import Callable, Mapping
-from functools import wraps
+from collections.abc import Callable, Collection, Mapping
+from functools import cached_property, wraps
 from importlib import import_module
-from types import MethodType
-from typing import Any, TypeVar, cast
+from types import CodeType, FunctionType, MethodType, UnionType
+from typing import Any, Final, NamedTuple, TypeVar, cast
 
 _Class = TypeVar("_Class", bound=type)
 _Function = TypeVar("_Function", bound=Callable[..., Any])
+_Kind = type | UnionType
+
+METHOD: Final = FunctionType
+"""The kind of a method, for `separate_members`."""
+_ABSENT: Final = ...
 
 
 class _Attribute:
@@ -111,18 +120,163 @@ def fields(renamed: Mapping[str, str]) -> Callable[[_Class], _Class]:
     return decorate
 
 
-def link_methods(cls: type, renamed: Mapping[str, str]) -> None:
+def link_methods(cls: type, renamed: Mapping[str, str], *, optional: Collection[str] = ()) -> None:
     """Bind both names of each method to the same override, whichever name it was written with.
 
-    Call it for a base class, and in its `__init_subclass__`.
+    Call it for a base class, and in its `__init_subclass__`. A member that only shares the current name is
+    left to the subclass: see `separate_members`, which also explains `optional`.
     """
+    separate_members(cls, dict.fromkeys(renamed.values(), METHOD), renamed, optional=optional)
     for former, current in renamed.items():
-        for base in cls.__mro__:
+        for base in cls.__mro__ if _find_original(cls, current) is not _ABSENT else ():
             defined = [name for name in (current, former) if name in vars(base)]
+            if isinstance(vars(base).get(current), _Separated):
+                break
             if len(defined) == 1:
                 setattr(cls, former if defined == [current] else current, vars(base)[defined[0]])
             if defined:
                 break
+
+
+def separate_members(
+    cls: type,
+    added: Mapping[str, _Kind],
+    renamed: Mapping[str, str],
+    *,
+    optional: Collection[str] = (),
+) -> None:
+    """Keep the names that a base class has gained from capturing a subclass's own members of those names.
+
+    A member overrides the new name if it has the right type or signature, and if the class does not override
+    the former name. Any other member is seen only by the user's code. Call this in `__init_subclass__`.
+
+    Args:
+        added: the type of each new attribute, or METHOD.
+        renamed: the former names that some of them have.
+        optional: methods that only dscheck has a reason to call. One that the class calls is its own.
+    """
+    if _is_in_dscheck(cls):
+        return
+    former_names = {current: former for former, current in renamed.items()}
+    for name, kind in added.items():
+        original = _find_original(cls, name)
+        if kind is METHOD and original is _ABSENT:
+            continue
+        rule = _OverrideRule(cls, kind, original, is_optional=name in optional)
+        own, override = rule.find_members(name, former_names.get(name, name))
+        if own is not _ABSENT or _uses_attribute(cls, name, "STORE_ATTR"):
+            type.__setattr__(cls, name, _Separated(name, own, override, kind))
+
+
+class _OverrideRule(NamedTuple):
+    """Decides which members of a class override a name."""
+
+    cls: type
+    kind: _Kind
+    original: Any
+    is_optional: bool
+
+    def find_members(self, name: str, former: str) -> tuple[Any, Any]:
+        """Return the class's own member of this name, and the one for dscheck. Either may be _ABSENT."""
+        own, overrides = list[Any](), list[Any]()
+        for base in self.cls.__mro__:
+            member, old = (vars(base).get(one, _ABSENT) for one in (name, former))
+            is_users = not _is_in_dscheck(base)
+            has_old = is_users and old is not _ABSENT and _unwrap(old) is not _unwrap(member)
+            if isinstance(member, _Separated):
+                own, overrides = [*own, member.own], [*overrides, member.override]
+                break
+            is_override = member is not _ABSENT and (not is_users or self._accepts(member, name))
+            if is_override and not (has_old and self._accepts(old, former)):
+                overrides.append(member)
+                break
+            own += [] if member is _ABSENT else [member]
+            overrides += [old] if has_old else []
+        return next(iter(own), _ABSENT), next(iter(overrides), _ABSENT)
+
+    def _accepts(self, member: Any, name: str) -> bool:
+        if self.kind is not METHOD:
+            is_computed = isinstance(member, property | cached_property)
+            return self.original is not _ABSENT and (is_computed or isinstance(member, self.kind))
+        if self.is_optional and _uses_attribute(self.cls, name, "LOAD_ATTR", "LOAD_METHOD"):
+            return False
+        if isinstance(self.original, classmethod) and isinstance(member, FunctionType):
+            return False
+        parameters = inspect.signature(_unwrap(self.original)).parameters.values()
+        count = sum(one.kind is one.POSITIONAL_OR_KEYWORD for one in parameters)
+        is_bound = isinstance(member, FunctionType | classmethod)
+        try:
+            inspect.signature(getattr(member, "__func__", member)).bind(*range(count - (not is_bound)))
+        except (TypeError, ValueError):
+            return False
+        return True
+
+
+class _Separated:
+    """A descriptor for a name that has one meaning for dscheck's code, and another for the user's."""
+
+    def __init__(self, name: str, own: Any, override: Any, kind: _Kind) -> None:
+        self.name, self.own, self.override, self.kind = name, own, override, kind
+        self._slot = f"_dscheck_{name}"
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        values = getattr(instance, "__dict__", {})
+        for_user = () if is_called_by_dscheck() else ((self.name, self.own),)
+        for slot, member in (*for_user, (self._slot, self.override)):
+            if slot in values:
+                return values[slot]
+            if hasattr(member, "__get__"):
+                return member.__get__(instance, owner)
+            if member is not _ABSENT:
+                return member
+        raise AttributeError(self.name)
+
+    def __set__(self, instance: object, value: object) -> None:
+        if is_called_by_dscheck():
+            vars(instance)[self._slot] = value
+        elif hasattr(self.own, "__set__"):
+            self.own.__set__(instance, value)
+        else:
+            vars(instance)[self.name] = value
+            if self.own is _ABSENT and (
+                callable(value) if self.kind is METHOD else isinstance(value, self.kind)
+            ):
+                vars(instance)[self._slot] = value
+
+
+def _is_in_dscheck(cls: type) -> bool:
+    return cls.__module__.startswith("dscheck.")
+
+
+def _find_original(cls: type, name: str) -> Any:
+    """Return the member that dscheck's own bases of a class define, or _ABSENT."""
+    return next(
+        (vars(base)[name] for base in cls.__mro__ if _is_in_dscheck(base) and name in vars(base)), _ABSENT
+    )
+
+
+def _unwrap(member: Any) -> Any:
+    function = member.__func__ if isinstance(member, classmethod | staticmethod) else member
+    return inspect.unwrap(function) if isinstance(function, FunctionType) else function
+
+
+def _uses_attribute(cls: type, name: str, *opcodes: str) -> bool:
+    """Whether the user's methods, other than one of that name, access an attribute with these opcodes."""
+    members = (item for base in cls.__mro__ if not _is_in_dscheck(base) for item in vars(base).items())
+    functions = (_unwrap(member) for _, member in members)
+    codes = [one.__code__ for one in functions if isinstance(one, FunctionType) and one.__name__ != name]
+    while codes:
+        code = codes.pop()
+        codes += [constant for constant in code.co_consts if isinstance(constant, CodeType)]
+        instructions = dis.get_instructions(code) if name in code.co_names else ()
+        if any(one.opname in opcodes and one.argval == name for one in instructions):
+            return True
+    return False
+
+
+def is_called_by_dscheck() -> bool:
+    """Whether the function that calls this was itself called by dscheck, rather than by a user's code."""
+    return str(sys._getframe(2).f_globals.get("__name__")).startswith("dscheck.")
 
 
 def direct(method: Callable[..., Any]) -> Callable[..., Any]:

@@ -64,7 +64,7 @@ class Bank(Specification):
             result = parse_balances(call.result)
             call = replace(call, result=UNKNOWN if result is None else _normalise_names(result))
         if isinstance(state, BalanceConstraints):
-            return self._step_before_first_read(state, call)
+            return self.__step_before_first_read(state, call)
         if call.function == "read":
             return state if _matches_balances(call.result, typed_map(state)) else REFUSED
         if call.function == "total":
@@ -85,7 +85,7 @@ class Bank(Specification):
             return state if not has_funds and call.returned(False) else REFUSED
         return _apply_transfer(state, source, target, amount)
 
-    def _step_before_first_read(self, state: BalanceConstraints, call: Call) -> Any:
+    def __step_before_first_read(self, state: BalanceConstraints, call: Call) -> Any:
         if call.function == "transfer":
             fallback = state if call.result is UNKNOWN else REFUSED
             return state.after_transfer(call, self._overdraft) or fallback

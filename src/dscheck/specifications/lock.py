@@ -135,21 +135,21 @@ class OwnedLock(Specification):
         holder, depth, *_ = state
         is_holder = depth > 0 and same(holder, call.process)
         is_possible = is_holder if call.function == "release" else not depth or (is_holder and self.reentrant)
-        is_possible = is_possible and self._allows_token(state, _token(call))
+        is_possible = is_possible and self.__allows_token(state, _token(call))
         if not is_possible:
             return state if call.returned(False) else REFUSED
         if call.result is False:
             return REFUSED
-        return self._release(state, call) if call.function == "release" else self._acquire(state, call)
+        return self.__release(state, call) if call.function == "release" else self.__acquire(state, call)
 
-    def _allows_token(self, state: Any, token: Any) -> bool:
+    def __allows_token(self, state: Any, token: Any) -> bool:
         """Return whether the token is possible for the next holder, or for the current one."""
         _, depth, greatest, is_exact = state
         if not _is_token(token) or greatest is None:
             return True
         return bool(token > greatest if not depth else token == greatest if is_exact else token >= greatest)
 
-    def _acquire(self, state: Any, call: Call) -> Any:
+    def __acquire(self, state: Any, call: Call) -> Any:
         _, depth, greatest, is_exact = state
         if _is_token(call.result):
             return (call.process, depth + 1, call.result, True)
@@ -161,7 +161,7 @@ class OwnedLock(Specification):
             is_exact and depth > 0,
         )
 
-    def _release(self, state: Any, call: Call) -> Any:
+    def __release(self, state: Any, call: Call) -> Any:
         holder, depth, greatest, is_exact = state
         token = call.argument if _is_token(call.argument) else greatest
         return (

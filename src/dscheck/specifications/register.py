@@ -81,7 +81,7 @@ class MultiRegister(Specification):
 
     def __init__(self, initial: Hashable = None) -> None:
         self.beginning = initial
-        self._empty = empty_value(initial)
+        self.__empty = empty_value(initial)
 
     def initial(self) -> Hashable:
         return ()
@@ -95,7 +95,7 @@ class MultiRegister(Specification):
                 after = _apply_write(kind, current, value)
                 if after is REFUSED:
                     return REFUSED
-                registers[typed_key(key)] = key, after if kind == "w" or after else self._empty
+                registers[typed_key(key)] = key, after if kind == "w" or after else self.__empty
                 continue
             expected = current if kind == "r" else _scan(registers)
             if call.result is not UNKNOWN and not same(call.result[read_count], expected):

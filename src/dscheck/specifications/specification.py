@@ -157,7 +157,7 @@ class Specification:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        aliases.link_methods(cls, _FORMER_METHOD_NAMES)
+        aliases.link_methods(cls, _FORMER_METHOD_NAMES, optional=("validate_call", "restricted_to"))
         _accept_both_names(cls)
 
     def initial(self) -> Hashable:

@@ -77,7 +77,8 @@ class TransitionTable:
             yield from zip(map(history.values.value, codes.tolist()), counts.tolist(), strict=True)
 
         restricted = self.specification.restricted_to(history.functions, count_results())
-        return self if restricted is self.specification else TransitionTable(restricted)
+        is_new = restricted is not self.specification and isinstance(restricted, Specification)
+        return TransitionTable(restricted) if is_new else self
 
     def compute_initial_states(self) -> list[int]:
         """Return the numbers of the initial states."""
@@ -148,7 +149,7 @@ class TransitionTable:
                 if self.specification.knows_processes:
                     process, argument_value = argument_value
                 call = Call(names[function], argument_value, returned, process)
-                if problem := self._run("validate_call", call):
+                if (problem := self._run("validate_call", call)) and isinstance(problem, str):
                     row = _find_row(
                         history, function, values.code(argument_value), result if has_result else None
                     )

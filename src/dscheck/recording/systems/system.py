@@ -55,18 +55,30 @@ def open_connection(host: Host, address: str, port: int) -> socket.socket:
     return connection
 
 
-@aliases.attributes(
-    {
-        "known_as": "consistency_names",
-        "election": "election_seconds",
-        "believes_clock": "supports_clock_skew",
-        "promotes": "supports_failover",
-        "has_one_process": "requires_single_process",
-        "ends_by": "stop_signal",
-        "usual": "default_workload",
-        "room": "schema_name",
-    }
-)
+_FORMER_NAMES: Final = {
+    "known_as": "consistency_names",
+    "election": "election_seconds",
+    "believes_clock": "supports_clock_skew",
+    "promotes": "supports_failover",
+    "has_one_process": "requires_single_process",
+    "ends_by": "stop_signal",
+    "usual": "default_workload",
+    "room": "schema_name",
+}
+_ADDED_TO_SYSTEM: Final[Mapping[str, Any]] = {
+    **dict.fromkeys(
+        ("supports_clock_skew", "supports_failover", "requires_single_process", "stop_signal"), int
+    ),
+    **dict.fromkeys(("default_workload", "schema_name"), str),
+    **dict.fromkeys(("identify", "find_server"), aliases.METHOD),
+    "consistency_names": Mapping,
+    "election_seconds": int | float,
+    "server_program": Program | None,
+}
+_ADDED_TO_SESSION: Final = {"key_prefix": str, "table_prefix": str, "run_qualified": aliases.METHOD}
+
+
+@aliases.attributes(_FORMER_NAMES)
 class System(ABC, metaclass=aliases.Overridable):
     """A system under test: either started for a run, or a user's server that is given by a URL."""
 
@@ -103,6 +115,10 @@ class System(ABC, metaclass=aliases.Overridable):
     server_program: ClassVar[Program | None] = None
     """The program that `find_server` looks for; None if the user cannot choose one."""
     _chosen_program: str | Path | None = None
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        aliases.separate_members(cls, _ADDED_TO_SYSTEM, _FORMER_NAMES)
 
     def __init__(self, folder: Path, level: str = "", url: str = "", network: Network | None = None) -> None:
         """Configure the system without starting it.
@@ -267,6 +283,10 @@ class Session(ABC):
 
     key_prefix: str = ""
     """The start of every key that a workload may use on a user's Redis, Valkey or etcd server."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        aliases.separate_members(cls, _ADDED_TO_SESSION, {})
 
     @property
     @abstractmethod

@@ -146,7 +146,10 @@ def summarize_error(error: BaseException) -> str:
     return str(error).strip().partition("\n")[0] or type(error).__name__
 
 
-@aliases.attributes({"filled": "key_table", "asks": "verify_level"})
+_FORMER_NAMES: Final = {"filled": "key_table", "asks": "verify_level"}
+
+
+@aliases.attributes(_FORMER_NAMES)
 class Workload(ABC, metaclass=aliases.Overridable):
     """A generator of client operations. Subclasses implement `act`, which each client calls repeatedly."""
 
@@ -160,6 +163,10 @@ class Workload(ABC, metaclass=aliases.Overridable):
     """The header of the history, such as its data type."""
     verify_level: ClassVar[str] = ""
     """The consistency level that `--verify` checks. The default is the level that the system claims."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        aliases.separate_members(cls, {"key_table": tuple | list, "verify_level": str}, _FORMER_NAMES)
 
     def __init__(self, keys: int, *, skew: float = 0.0, longest: int = 4) -> None:
         """Configure the workload.
@@ -176,7 +183,7 @@ class Workload(ABC, metaclass=aliases.Overridable):
     def prepare(self, session: Session) -> None:
         """Create the tables and their initial rows. Called once, before the clients start."""
         session.prepare()
-        self._key_limit, self._row_count = allocate_shared(c_int64), allocate_shared(c_int64)
+        self._key_limit, self.__row_count = allocate_shared(c_int64), allocate_shared(c_int64)
         for statement in self.tables:
             session.run_qualified(statement)
         self.fill(session)
@@ -184,10 +191,10 @@ class Workload(ABC, metaclass=aliases.Overridable):
     def fill(self, session: Session) -> None:
         """Insert rows for future keys, so that at least half of all rows are still unused."""
         table, values = self.key_table
-        while self._row_count.value <= 2 * self._key_limit.value:
-            keys = range(self._row_count.value, self._row_count.value + _FILL_BATCH_ROWS)
+        while self.__row_count.value <= 2 * self._key_limit.value:
+            keys = range(self.__row_count.value, self.__row_count.value + _FILL_BATCH_ROWS)
             session.fill(table, values, keys)
-            self._row_count.value = keys.stop
+            self.__row_count.value = keys.stop
 
     @abstractmethod
     def act(self, client: Client) -> None:
@@ -202,7 +209,7 @@ class Workload(ABC, metaclass=aliases.Overridable):
 
     def key(self, client: Client, uses: int) -> int:
         """Choose one of the active keys. The oldest is replaced by a new key after every `uses` steps."""
-        oldest = min(client.progress.done // uses, self._row_count.value - self.keys)
+        oldest = min(client.progress.done // uses, self.__row_count.value - self.keys)
         self._key_limit.value = oldest + self.keys
         [rank] = client.random.choices(range(self.keys), self._weights)
         return oldest + rank

@@ -64,9 +64,8 @@ def list_responses(specification: Specification, state: Any, request: Call) -> l
     responses: list[Response] = []
     for result in (_ARBITRARY_RESULT, *probe.candidates, *parts, False, None):
         call = replace(request, result=result)
-        if (
-            any(result == response.result for response in responses)
-            or specification.validate_call(call) is not None
+        if any(result == response.result for response in responses) or isinstance(
+            specification.validate_call(call), str
         ):
             continue
         reached = compute_successors(specification, state, call)
