@@ -101,3 +101,18 @@ def test_a_completion_keeps_the_begin_stamp_of_its_invocation(tmp_path: Path, co
     assert history.begin_stamp is not None
     assert history.commit_stamp is not None
     assert (history.begin_stamp.tolist(), history.commit_stamp.tolist()) == ([3] * count, [4] * count)
+
+
+@pytest.mark.parametrize("on_disk", [False, True])
+def test_copies_of_independent_keys_are_part_of_their_run(tmp_path: Path, on_disk: bool) -> None:
+    run, options = tmp_path / "monday", {"disk": tmp_path / "partitions"} if on_disk else {}
+    write_client(run / "history.edn", 0, [*WRITES, ("read", 7, 2, 40)])
+    (run / "independent").mkdir()
+    for key in (7, 8):
+        write_client(run / "independent" / str(key) / "history.edn", 0, WRITES[:1])
+    result = verify(run, **options)
+    assert (result.verdict, result.account.exercised[0].count) == (Verdict.HOLDS, 4)
+    assert [omission.what for omission in result.account.left_out] == ["2 files"]
+    (run / "history.edn").unlink()
+    with pytest.raises(HistoryError, match="separate runs"):
+        verify(run, **options)

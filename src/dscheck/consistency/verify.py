@@ -5,7 +5,7 @@ results.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -27,10 +27,11 @@ from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency import databases, datatypes, workloads
 from dscheck.consistency.alternative_readings import clear_doubts
+from dscheck.consistency.call_forms import CallForm, check_in_form, detect_call_form
 from dscheck.consistency.deliveries import check as deliveries
-from dscheck.consistency.function_names import canonicalise_functions, restore_queue_methods
 from dscheck.consistency.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
 from dscheck.consistency.implications import Implications, propagate_verdicts
+from dscheck.consistency.interpretation import Interpretation, excuse_violations, interpret, is_own
 from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.isolation import check as isolation
 from dscheck.consistency.isolation.levels import LEVELS
@@ -54,7 +55,6 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.explanations import add_initial_value_advice
 from dscheck.consistency.out_of_core.verify import verify_out_of_core
-from dscheck.consistency.queue_status import drop_status_calls
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions import check as sessions
 from dscheck.consistency.sessions.accesses import CAS, READS, WRITES
@@ -67,7 +67,7 @@ from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source, read
 from dscheck.histories.size_limits import size_limits
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.catalogue import SPECIFICATIONS, by_name
 from dscheck.specifications.specification import Specification
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
@@ -181,10 +181,35 @@ def _verify_in_memory(
 
     `start` is the `perf_counter` value from which the duration counts.
     """
-    original_model = model
-    history = _canonicalise(history, original_model)
     if allow_vacuous:
         history = replace(history, account=history.account + Account(allow_vacuous=True))
+    budget, form = Budget(Limits(seconds=time)), CallForm.WITHOUT_OPTIONS
+    try:
+        if is_own(model) or ".py" in str(model):
+            with _enforce_limits(time, memory, is_small=True):
+                model = model if isinstance(model, Specification) else by_name(str(model))
+                form = detect_call_form(history, model) if is_own(model) else form
+    except LimitReached as reached:
+        return build_aborted(history, f"{reached} before anything was checked", consistency)
+
+    def check(*, all_arguments: bool) -> Verification:
+        reading = partial(interpret, model=model, all_arguments=all_arguments)
+        result = _check_history(history, reading, model, consistency, budget.seconds_left, memory)
+        return replace(result, seconds=perf_counter() - start)
+
+    return check_in_form(form, check)
+
+
+def _check_history(
+    recorded: History,
+    reading: Callable[[History], Interpretation],
+    model: str | Specification | None,
+    consistency: Sequence[str],
+    time: float | None,
+    memory: int | None,
+) -> Verification:
+    """Check one interpretation of a history."""
+    history, excuses = reading(recorded)
     if not consistency and model in (None, history.hints.get("datatype")):
         consistency, guesses = workloads.choose_levels(history)
         history = replace(history, account=history.account + Account(guesses=guesses))
@@ -196,20 +221,17 @@ def _verify_in_memory(
                 history, model = datatypes.apply_transaction_options(history, model)
                 transactional_type = datatypes.resolve_transactional(history, model)
                 model = None if transactional_type else datatypes.build_specification(history, model)
-            if model:
-                history = restore_queue_methods(history, model)
             datatype = model.name if model else transactional_type or datatypes.detect(history)
             checks = HistoryChecks(history, model, datatype, budget)
             results = checks.check_levels(requested) if requested else checks.check_all()
     except LimitReached as reached:
         return build_aborted(history, f"{reached} before anything was checked", consistency)
+    recheck = partial(checks.check_variant, requested=requested)
+    specification = model or SPECIFICATIONS.get(datatype)
+    is_keyed = specification is not None and specification.keyed
+    results = excuse_violations(Interpretation(history, excuses), results, recheck, is_keyed=is_keyed)
     account = build_account(history, datatype, model, checks.check_variant_at_default, checks.left_out)
-    account, results = clear_doubts(
-        account,
-        history,
-        results,
-        lambda other: checks.check_variant(_canonicalise(other, original_model), requested),
-    )
+    account, results = clear_doubts(account, history, results, lambda other: recheck(reading(other).history))
     implications = checks.implications
     results = propagate_verdicts(results, implications)
     verdict_levels = tuple(name for name, _ in requested) or _choose_verdict_levels(
@@ -227,7 +249,6 @@ def _verify_in_memory(
         weakest_violated=select_weakest(
             (result.level for result in results if result.verdict is Verdict.VIOLATED), implications
         ),
-        seconds=perf_counter() - start,
         remarks=tuple(filter(None, map(databases.get_remark, consistency))),
         account=account,
     )
@@ -248,13 +269,6 @@ def _enforce_limits(time: float | None, memory: int | None, *, is_small: bool) -
 
 def _is_small(file: Path) -> bool:
     return file.is_file() and file.stat().st_size < 100 * _SMALL_HISTORY_OPERATIONS
-
-
-def _canonicalise(history: History, model: str | Specification | None) -> History:
-    if isinstance(model, Specification):
-        return drop_status_calls(history, model.functions)
-    is_built_in = model is None or ".py" not in model
-    return canonicalise_functions(drop_status_calls(history) if is_built_in else history, model)
 
 
 def _require_path(history: object) -> Source:

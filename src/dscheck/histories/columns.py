@@ -22,6 +22,7 @@ from dscheck.histories.lazy_values import LazyAtoms
 from dscheck.histories.not_found import with_not_found_reading
 from dscheck.histories.values import Values
 from dscheck.histories.vocabulary import current_vocabulary
+from dscheck.histories.watched_calls import CallScanner
 
 Columns = Mapping[str, Any]
 """The bytes of each column by name, as `dscheck._engine.Reader.finish` returns them."""
@@ -48,14 +49,14 @@ def create_reader(shape: str, **format_options: Any) -> Reader:
     return Reader(shape, vocabulary=current_vocabulary().export_to_engine(), **format_options)
 
 
-def parse_file(path: Path, shape: str, **format_options: Any) -> Columns:
-    """Parse a file with the engine.
+def parse_file(path: Path, shape: str, scanner: CallScanner | None = None, **format_options: Any) -> Columns:
+    """Parse a file with the engine, and also pass it to the scanner.
 
     The added entry `ends_in_line` is true if the last line has no newline.
     """
     reader, chunk = create_reader(shape, **format_options), b""
     with as_history_errors(path):
-        for chunk in read_chunks(path):
+        for chunk in scanner.scan(read_chunks(path)) if scanner else read_chunks(path):
             reader.feed(chunk)
         return {**reader.finish(), "ends_in_line": chunk[-1:] != b"\n"}
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -162,6 +162,8 @@ class History:
     """The names of the files, if there are several."""
     file: npt.NDArray[np.int32] | None = None
     """An index into `files`: the file that `line` refers to. None for a single file."""
+    watched: npt.NDArray[np.object_] | None = None
+    """For calls that `Recorder.watch` recorded, their options and other details: a `WatchedCall` or None."""
 
     def __len__(self) -> int:
         return len(self.process)
@@ -217,3 +219,18 @@ class History:
     def has_keys(self) -> bool:
         """Whether any operation has a key."""
         return bool((self.key != NIL).any())
+
+
+def renumber_positions(history: History) -> History:
+    """Close the gaps that removed operations or completions have left in the positions."""
+    invoked, returned = history.invoked, history.returned
+    positions = np.sort(np.concatenate([invoked, returned[returned != NEVER]]))
+
+    def renumber(old: Any) -> Any:
+        return np.where(old == NEVER, NEVER, np.searchsorted(positions, old))
+
+    events = tuple(
+        replace(event, begin=int(renumber(event.begin)), end=int(renumber(event.end)))
+        for event in history.events
+    )
+    return replace(history, invoked=renumber(invoked), returned=renumber(returned), events=events)

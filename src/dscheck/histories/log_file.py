@@ -18,6 +18,7 @@ from weakref import WeakSet
 
 from dscheck.common.errors import DscheckError
 from dscheck.histories.formats.encoding import to_json
+from dscheck.histories.watched_calls import FIELD
 
 _FLUSH_SECONDS: Final = 0.2
 _HEADER_OPEN: Final = '{"dscheck": 1, "truncated": true , '
@@ -28,7 +29,7 @@ _HEADER_INCOMPLETE: Final = '{"dscheck": 1, "incomplete": true, '
 All have the same length, so that `close` can overwrite it in place.
 """
 RawEvent = tuple[str, int, str, Any, Any, Any]
-"""(type, time, process as JSON, ...).
+"""(type, time, process as JSON followed by any further fields, ...).
 
 The rest is (function, argument, key) for an invocation, (field name, result, None) for a completion, and
 (name, detail, None) for a system event.
@@ -39,9 +40,8 @@ class LogFile:
     """A log whose events enter a lock-free queue. A background thread writes them in that order."""
 
     def __init__(self, path: Path, header: dict[str, Any]) -> None:
-        header_line = (
-            f"{_HEADER_OPEN}{snapshot_json({'order': 'line', 'clock': _get_clock_id(), **header})[1:]}\n"
-        )
+        fields = {"order": "line", "clock": _get_clock_id(), FIELD: 1, **header}
+        header_line = f"{_HEADER_OPEN}{snapshot_json(fields)[1:]}\n"
         self.path = path
         self.events: deque[RawEvent] = deque()
         self.add: Callable[[RawEvent], None] = self.events.append

@@ -15,6 +15,7 @@ from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
 from dscheck.histories.locations import get_line_offset, unpack_lines
+from dscheck.histories.watched_calls import iter_watched, with_watched
 
 _SEPARATE_CLOCKS_WARNING: Final = (
     "the files were recorded with separate clocks, so only the order within each process is known; if their "
@@ -44,7 +45,7 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
             {process: f"{file}/{process}" if process in others else process for process in processes[number]},
             get_line_offset(number),
         )
-    merged = builder.build()
+    merged = _copy_watched(builder.build(), histories)
     times = _list_event_times(merged)
     hints = {name: value for history in histories for name, value in history.hints.items()}
     warnings = [text for history in histories for text in history.hints.get("warnings", ())]
@@ -56,6 +57,17 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     account = sum((history.account for history in histories), Account())
     ordered = tuple(sorted(events, key=lambda event: event.begin))
     return unpack_lines(replace(merged, events=ordered, hints=hints, account=account), paths)
+
+
+def _copy_watched(merged: History, histories: Sequence[History]) -> History:
+    """Give the merged operations, whose lines are packed, the details of their watched calls."""
+    calls = {
+        get_line_offset(number) + int(history.line[row]): call
+        for number, history in enumerate(histories)
+        for row, call in iter_watched(history)
+    }
+    lines = enumerate(merged.line.tolist() if calls else ())
+    return with_watched(merged, {row: calls[line] for row, line in lines if line in calls})
 
 
 def _check_compatible(histories: Sequence[History]) -> None:

@@ -7,6 +7,7 @@ history must also pass when it counts as a successful read of nil. See `History.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final
@@ -14,10 +15,12 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission
+from dscheck.common.formatting import plural
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.history import NEVER, OK, History, OtherReadings
 from dscheck.histories.values import Codes
+from dscheck.histories.watched_calls import WatchedCall, with_watched
 
 READS: Final = {
     *("read", "get", "load", "dequeue", "pop", "peek", "poll", "pop_front", "pop_back", "receive", "consume"),
@@ -26,8 +29,12 @@ READS: Final = {
 """Functions that return nil if they find nothing."""
 READ_SYNONYMS: Final = {"fetch", "lookup", "find", "take", "deq", "popleft", "get_nowait"}
 """Other common names of such functions."""
+LOOKUPS: Final = {"read", "get", "load", "fetch", "lookup", "find", "members", "elements"}
+"""The reads that remove nothing."""
 ERROR: Final = "not-found"
 """The error text that format writers use for such a read."""
+RAISED: Final = "watch: "
+"""The start of the error text of a watched call that may have found nothing. The exception's type follows."""
 _MISSING: Final = re.compile(
     r"not.?found|no.?such|not.?exist|n't.exist|no.?(rows|key|node|data|value|entry)|key.?error|enoent"
     r"|miss(?!ion)|absent|empty|unknown.key|(?<!\w )\bnil\b(?! pointer)|^(404|410|5|02000)$"
@@ -39,6 +46,7 @@ _SERVER_MISSING: Final = re.compile(
 )
 _REASON: Final = "the error may mean that nothing was found"
 _REMEDY: Final = "if it does, record the read as ok with the value nil; if not, remove the error"
+_RAISED_REMEDY: Final = "pass the exceptions that mean this as `not_found=` to `watch`, or `()` if none does"
 
 
 def is_not_found_error(error: str) -> bool:
@@ -56,7 +64,15 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
     if not len(rows):
         return history
     is_read = history.calls(*READS, *READ_SYNONYMS)[rows]
-    texts = {code: str(history.values.value(code)) for code in set(errors[is_read].tolist())}
+    texts = {code: str(history.values.value(code)).strip('"') for code in set(errors.tolist())}
+    raised = {
+        code: WatchedCall(error=texts.pop(code).removeprefix(RAISED))
+        for code in list(texts)
+        if texts[code].startswith(RAISED)
+    }
+    if raised:  # only the data type shows which of these calls are reads: see `with_raised_reading`
+        pairs = zip(rows.tolist(), errors.tolist(), strict=True)
+        history = with_watched(history, {row: raised[code] for row, code in pairs if code in raised})
     words = {code: text.strip('\t ":').lower() for code, text in texts.items()}
     missing = [code for code, word in words.items() if word != "nil" and is_not_found_error(word)]
     rows = rows[is_read & np.isin(errors, missing)]
@@ -67,10 +83,40 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
     return with_account(replace(history, other_readings=readings), left_out=[omission], warn=False)
 
 
+def is_named_like_a_read(function: str) -> bool:
+    """Whether the name is that of a read, or starts with one as `get_item` and `readFile` do."""
+    first, *others = re.split(r"[_-]|(?=[A-Z])", function.lstrip("_")[:1].lower() + function.lstrip("_")[1:])
+    is_update = not {"and", "or"}.isdisjoint(map(str.lower, others))
+    return first in (*READS, *READ_SYNONYMS, "value", "retrieve", "download") and not is_update
+
+
+def with_raised_reading(history: History, rows: Sequence[int]) -> History:
+    """Add the alternative reading in which these watched reads, which raised an exception, returned nil."""
+    if not rows or history.watched is None:
+        return history
+    counts = Counter(history.watched[row].error for row in rows)
+    omissions = tuple(
+        Omission(f"{plural(count, 'read')} that raised {name}", count, _REASON, _RAISED_REMEDY, True)
+        for name, count in counts.items()
+    )
+    watched = history.watched.copy()
+    watched[rows] = [replace(call, error="") for call in watched[rows]]
+    readings = history.other_readings or OtherReadings((), (history,))
+    others = tuple(
+        replace(_with_successful(other, np.array(rows)), watched=watched) for other in readings.histories
+    )
+    readings = OtherReadings((*readings.omissions, *omissions), others)
+    return with_account(replace(history, other_readings=readings), left_out=omissions, warn=False)
+
+
 def find_not_found_rows(history: History) -> set[int]:
     """Return the rows that `with_not_found_reading` has marked."""
     readings = history.other_readings
-    if readings is None or readings.omissions[0].reason != _REASON:
+    if (
+        readings is None
+        or readings.omissions[0].reason != _REASON
+        or len(readings.histories[0]) != len(history)
+    ):
         return set()
     return set(np.flatnonzero(readings.histories[0].outcome != history.outcome).tolist())
 

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+import json
+from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import count
 from typing import Any, Final, NamedTuple
 
+from dscheck.histories.formats.encoding import from_json
+from dscheck.histories.log_file import snapshot_json
 from dscheck.histories.not_found import READ_SYNONYMS, READS
+from dscheck.histories.watched_calls import KEY, Option, WatchedCall
 
 _READS: Final = READS | READ_SYNONYMS
 _KEYED: Final = {"get", "set", "put", "delete", "read", "write", "load", "store", "fetch", "lookup"}
@@ -42,18 +47,20 @@ class SplitCall(NamedTuple):
     key: Any
     default: Any
     """The result of a read that finds nothing."""
-    is_conditional: bool
+    details: WatchedCall
+    """The options, and the order of all arguments."""
 
 
 class Parameters:
     """The parameters of a function that is recorded under `name`."""
 
-    def __init__(self, function: Callable[..., Any], name: str) -> None:
+    def __init__(self, function: Callable[..., Any], name: str, ignored: Collection[str] = ()) -> None:
         try:
             parameters = list(inspect.signature(function).parameters.values())
         except ValueError:  # written in C, and without a signature
             parameters = []
-        self._name = name
+        self._name, self._ignored = name, ignored
+        self._defaults = {one.name: one.default for one in parameters}
         self._positional = [one.name for one in parameters if one.kind <= one.VAR_POSITIONAL]
         self._required = {one.name for one in parameters if one.default is one.empty}
         names = [one.name for one in parameters if one.name not in ("self", "cls")]
@@ -71,20 +78,52 @@ class Parameters:
         """Assign the arguments of a call to their roles."""
         names = [*self._positional, *[""] * len(args)]
         named = dict(zip(self._positional, args, strict=False)) | dict(keywords)
+        positional = list(zip(names, args, strict=False))[self._skipped :]
+        values = [value for name, value in positional if self._is_value(name)]
         order = sorted(keywords, key=lambda name: names.index(name) if name in names else len(names))
-        pairs = [
-            *list(zip(names, args, strict=False))[self._skipped :],
-            *((name, keywords[name]) for name in order),
-        ]
-        values = [value for name, value in pairs if name != self._key and not self._is_option(name)]
+        indices = {name: len(values) + index for index, name in enumerate(filter(self._is_value, order))}
+        values += [keywords[name] for name in indices]
+        arguments, next_index = list[int | str | Option](), count()
+        for name, value in (*positional, *keywords.items()):
+            if self._is_value(name):
+                arguments.append(indices[name] if name in indices else next(next_index))
+            elif name != self._key:
+                arguments.append(Option(name, _to_storable(value)))
+            elif name != KEY:
+                arguments.append(KEY)
+        options = (one.name for one in arguments if isinstance(one, Option))
+        ignored = tuple(name for name in options if self._is_ignored(name, named.get(name)))
+        is_plain = arguments == list(range(len(values)))
         return SplitCall(
             values[0] if len(values) == 1 else values or None,
             named.get(self._key),
             named.get("default") if self._name in _READS else None,
-            any(named[name] for name in _CONDITIONS & named.keys() if self._is_option(name)),
+            WatchedCall(() if is_plain else tuple(arguments), ignored),
         )
+
+    def _is_ignored(self, name: str, value: Any) -> bool:
+        """Whether an option has no effect: the user says so, or it has its default value."""
+        default = self._defaults.get(name)
+        is_default = (
+            isinstance(value, int | float | str) and type(value) is type(default) and value == default
+        )
+        return name in self._ignored or (name != "default" and (is_default or value is default))
+
+    def _is_value(self, name: str) -> bool:
+        return name != self._key and not self._is_option(name)
 
     def _is_option(self, name: str) -> bool:
         if not name or name in self._required:
             return name == "default" and self._name in _READS
-        return name in _OPTION_NAMES or (self._name in _STANDARD and name not in _VALUE_NAMES)
+        is_standard_option = self._name in _STANDARD and name not in _VALUE_NAMES
+        return name in _OPTION_NAMES or name in self._ignored or is_standard_option
+
+
+def _to_storable(value: Any) -> Any:
+    """Return a copy of an option's value, or the name of its type if a history cannot store it."""
+    if value is None or type(value) in (int, bool, str):
+        return value
+    try:
+        return from_json(json.loads(snapshot_json(value)))
+    except (TypeError, ValueError, RecursionError):
+        return f"<{type(value).__name__}>"

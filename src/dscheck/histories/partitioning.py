@@ -22,6 +22,7 @@ from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
 from dscheck.histories.size_limits import size_limits
 from dscheck.histories.vocabulary import use_vocabulary
+from dscheck.histories.watched_calls import CallScanner, WatchedCall
 
 _MAX_BUCKETS: Final = 1024
 """Per pass. A billion operations give a million per bucket, and the write buffers take 64 MB."""
@@ -67,6 +68,8 @@ class Partition(NamedTuple):
     """
     is_continued: bool = False
     """Whether the next partition has the same key."""
+    watched: Mapping[int, WatchedCall] = {}
+    """The details of watched calls, by row."""
 
 
 class Bucket(NamedTuple):
@@ -120,12 +123,23 @@ class PartitionedHistory:
         """One input line for each key that `partitions` dropped, wholly or from some point on, as too large.
         """
 
-    def _parse(self, path: Path, shape: str, **format_options: Any) -> Columns:
+    def with_watched_calls(self, partition: Partition) -> Partition:
+        """Add the details of the partition's watched calls, which the buckets do not store."""
+        if not self.watched.calls:
+            return partition
+        return partition._replace(
+            watched=self.watched.select(self.metadata.restore(partition.records)[0].line)
+        )
+
+    def _parse(
+        self, path: Path, shape: str, scanner: CallScanner | None = None, **format_options: Any
+    ) -> Columns:
         """Distribute all operations into buckets, and return only a sample to the format's reader."""
+        self.watched = scanner or CallScanner()
         reader, jepsen = create_reader(shape, **format_options), format_options.get("jepsen", False)
         writer, chunk = Partitioner(next(self._file_prefixes), _MAX_BUCKETS, _HASH_RANGE, paired=jepsen), b""
         with as_history_errors(path):
-            for chunk in self._chunks:
+            for chunk in scanner.scan(self._chunks) if scanner else self._chunks:
                 reader.feed(chunk)
                 writer.distribute(reader.drain())
             columns = reader.finish()

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import inspect
-from asyncio import CancelledError, QueueEmpty, QueueFull, isfuture
+import json
+from asyncio import CancelledError, QueueFull, isfuture
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, replace
 from functools import wraps
-from queue import Empty, Full
+from queue import Full
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.histories.log_file import snapshot_json
-from dscheck.histories.not_found import READ_SYNONYMS, READS
+from dscheck.histories.log_file import Json, snapshot_json
+from dscheck.histories.not_found import RAISED, READ_SYNONYMS, READS, is_named_like_a_read
 from dscheck.histories.parameters import Parameters
+from dscheck.histories.read_errors import ErrorTypes, list_not_found_types, may_mean_not_found
+from dscheck.histories.watched_calls import FIELD
 
 if TYPE_CHECKING:
     from dscheck.histories.recorder import Call
@@ -22,9 +26,21 @@ _MISSING: Final = object()
 _QUEUE_KINDS: Final = {"Lifo": ("push", "pop"), "Priority": ("insert", "poll")}
 """The functions of the queues that have these words in their class names."""
 _READS: Final = READS | READ_SYNONYMS
-_NOT_FOUND: Final = (KeyError, Empty, QueueEmpty)
-_LOOKUPS: Final = {"read", "get", "load", "fetch", "lookup", "find", "members", "elements"}
-"""The reads whose IndexError is a fault. That of the others, such as `pop`, means an empty sequence."""
+
+
+@dataclass(frozen=True, slots=True)
+class WatchSettings:
+    """The recorder's `call` and `no_effect`, and the arguments of its `watch`."""
+
+    call: Callable[..., Call]
+    no_effect: type[BaseException] | ErrorTypes
+    not_found: ErrorTypes | None
+    ignored: tuple[str, ...]
+
+    def may_mean_not_found(self, error: Exception, key: Any) -> bool:
+        if self.not_found is not None:
+            return isinstance(error, self.not_found)
+        return may_mean_not_found(error, key, has_no_effect=isinstance(error, self.no_effect))
 
 
 class RecordingProxy:
@@ -34,22 +50,24 @@ class RecordingProxy:
     assigning and deleting `proxy[key]` are recorded as get, put and delete.
     """
 
-    def __init__(self, target: Any, call: Callable[..., Call]) -> None:
-        self.__dict__.update(_target=target, _call=call, _methods={}, _names=_find_queue_functions(target))
+    def __init__(self, target: Any, settings: WatchSettings) -> None:
+        self.__dict__.update(_target=target, _settings=settings, _call=settings.call, _methods={})
+        self.__dict__.update(_names=_find_queue_functions(target))
 
     def __getattr__(self, name: str) -> Any:
         attribute = getattr(self._target, name)
         if name.startswith("_") or not callable(attribute):
             return attribute
         if name not in self._methods:
-            self._methods[name] = record_calls(attribute, self._call, self._names.get(name, name))
+            self._methods[name] = record_calls(attribute, self._settings, self._names.get(name, name))
         return self._methods[name]
 
     def __setattr__(self, name: str, value: Any) -> None:
         setattr(self._target, name, value)
 
     def __getitem__(self, key: Any) -> Any:
-        with _record_read(self._call("get", key=_snapshot_or_describe(key)), (LookupError,)) as call:
+        call, settings = self._call("get", key=_snapshot_or_describe(key)), self._settings
+        with _record_errors(call, (LookupError, *(settings.not_found or ())), settings, key, is_read=True):
             result = self._target[key]
             call.set_result(result)
             return result
@@ -75,32 +93,41 @@ class RecordingProxy:
         return f"<{self._target!r}, watched>"
 
 
-def record_calls(
-    function: Callable[..., Any], call: Callable[..., Call], name: str = ""
-) -> Callable[..., Any]:
+def record_calls(function: Callable[..., Any], settings: WatchSettings, name: str = "") -> Callable[..., Any]:
     """Wrap a function so that its calls are recorded under `name`, by default its own.
 
     If it returns an awaitable or a future, the call completes when that does.
     """
+    own_name = getattr(function, "__name__", "")
     name = name or function.__name__
-    parameters = Parameters(function, name)
-    not_found = _NOT_FOUND if name in _LOOKUPS else (*_NOT_FOUND, IndexError)
+    method = own_name if own_name not in (name, "put", "get") else ""
+    parameters = Parameters(function, name, settings.ignored)
+    is_read = name in _READS
+    not_found = list_not_found_types(name, settings.not_found) if is_read else ()
+    not_found += (settings.not_found or ()) if is_named_like_a_read(name) else ()
     takes_marker = isinstance(getattr(function, "__self__", None), Mapping) and name == "get"
 
     @contextmanager
     def record(args: Sequence[Any], options: Mapping[str, Any]) -> Iterator[Callable[[Any], Any]]:
         """Record a call. Yield a function that takes its result, and returns the result for the caller."""
         split = parameters.split(args, options)
-        recorded = call(name, _snapshot_or_describe(split.argument), key=_snapshot_or_describe(split.key))
+        argument = _snapshot_or_describe(split.argument)
+        recorded = settings.call(name, argument, key=_snapshot_or_describe(split.key))
+        recorded.annotate(
+            FIELD, (replace(split.details, method=method) if method else split.details).to_json()
+        )
 
         def complete(result: Any) -> Any:
             recorded.set_result(None if result is _MISSING else result)
-            is_ambiguous = split.default is not None and result is split.default and not takes_marker
-            if split.is_conditional or is_ambiguous:
-                recorded.outcome = "info"
-            return split.default if result is _MISSING else result
+            result = split.default if result is _MISSING else result
+            if split.details.arguments and result is not None and recorded.outcome == "ok":
+                # the reader drops a result that repeats the argument
+                text = _snapshot_or_describe(result)
+                if text == argument or (takes_marker and result is split.default):
+                    recorded.annotate(FIELD, {"result": json.loads(text) if type(text) is Json else text})
+            return result
 
-        with _record_read(recorded, not_found) if name in _READS else _record_write(recorded):
+        with _record_errors(recorded, not_found, settings, split.key, is_read=is_read):
             yield complete
 
     if inspect.iscoroutinefunction(function):
@@ -178,29 +205,24 @@ def _find_queue_functions(target: Any) -> Mapping[str, str]:
 
 
 @contextmanager
-def _record_write(call: Call) -> Iterator[Call]:
-    """Record a call that is not a read. If it finds a queue full, it has failed."""
-    with call:
-        try:
-            yield call
-        except (Full, QueueFull) as error:
-            call.outcome, full = "fail", error
-        else:
-            return
-    raise full
-
-
-@contextmanager
-def _record_read(call: Call, not_found: tuple[type[Exception], ...]) -> Iterator[Call]:
-    """Record a read. After a `not_found` error, its result is None."""
+def _record_errors(
+    call: Call, not_found: ErrorTypes, settings: WatchSettings, key: Any, *, is_read: bool
+) -> Iterator[Call]:
+    """Record a call. After a `not_found` error its result is None; on a full queue it has failed."""
     with call:
         try:
             yield call
         except not_found as error:
-            missing = error
+            definite = error
+        except Exception as error:
+            if is_read or not isinstance(error, Full | QueueFull):
+                if settings.may_mean_not_found(error, key):
+                    call.annotate("error", RAISED + type(error).__name__)
+                raise
+            call.outcome, definite = "fail", error
         else:
             return
-    raise missing
+    raise definite
 
 
 def _snapshot_or_describe(value: Any) -> Any:

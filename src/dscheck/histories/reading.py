@@ -18,7 +18,7 @@ from dscheck.histories.columns import Parse
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.files import as_regular_files, is_stream, open_stream, read_head
 from dscheck.histories.formats.columns.mapping import parse_mapping
-from dscheck.histories.formats.maelstrom import with_workload
+from dscheck.histories.formats.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
 from dscheck.histories.normalize.archives import has_archive_magic
 from dscheck.histories.normalize.folders import (
@@ -169,6 +169,7 @@ def open_streaming(
     stage = Stage(mapping, options.pop("encoding", None), options.pop("ignore_lines", None))
     with stage.activate(), extract_archives(_list_sources(source)) as sources:
         path = only_file(sources)
+        left_out = list(report_skipped_files(_select_files(sources)[1], path, _score_file))
         with open_stream(path, folder) as (head_file, chunks):
             stage.skip(head_file)
             if has_archive_magic(read_head(head_file)) and is_stream(path):
@@ -179,7 +180,7 @@ def open_streaming(
                 history: History = streaming_format(head_file, format, options).read(
                     head_file, parse, **options
                 )
-                return history
+                return with_account(with_workload_of_sample(history, path), left_out=left_out)
 
             yield lambda parse: stage.read([path], partial(read_with, parse)), chunks
 

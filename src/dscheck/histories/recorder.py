@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from json import dumps
@@ -17,18 +17,20 @@ from pathlib import Path
 from tempfile import mkdtemp
 from time import monotonic_ns
 from types import TracebackType
-from typing import Any, Final, Self
+from typing import Any, Final, Self, cast
 from weakref import WeakKeyDictionary, finalize
 
 from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.histories.history import History
 from dscheck.histories.log_file import Json, LogFile, RawEvent, SharedFile, snapshot_json
-from dscheck.histories.proxies import RecordingProxy, record_calls
+from dscheck.histories.proxies import RecordingProxy, WatchSettings, record_calls
+from dscheck.histories.read_errors import ErrorTypes
 from dscheck.histories.reading import Source, read
 
 _IMMUTABLE_TYPES: Final = frozenset({int, str, bool, float, type(None), Json})
 """Values of these types need no snapshot before they are written."""
+_Errors = type[BaseException] | ErrorTypes
 
 
 class Recorder:
@@ -56,7 +58,7 @@ class Recorder:
         self,
         path: Source | None = None,
         *,
-        no_effect: type[BaseException] | tuple[type[BaseException], ...] = (),
+        no_effect: _Errors = (),
         **header: Any,
     ) -> None:
         self.path = Path(mkdtemp(prefix="dscheck-")) / "history.jsonl" if path is None else Path(path)
@@ -93,22 +95,46 @@ class Recorder:
         """
         return Transaction(self, process)
 
-    def watch(self, target: Any, *, process: Any = None) -> Any:
+    def watch(
+        self,
+        target: Any,
+        *,
+        process: Any = None,
+        not_found: _Errors | None = None,
+        ignore: Iterable[str] = (),
+    ) -> Any:
         """Return a proxy for `target` that records every call of a public method, with its result.
 
-        A parameter named `key` becomes the operation's key, and options such as `timeout` are left out. A
-        read (`get`, `pop`, ...) that raises KeyError or `queue.Empty` is recorded as returning None. The
-        `put` and `get` of a queue are recorded as `enqueue` and `dequeue`. A call that returns an awaitable
-        or a future completes when that does. `process` is as for `call`.
-        """
-        return RecordingProxy(target, partial(self.call, process=process))
+        Every argument is recorded, and one named `key` becomes the operation's key. A read (`get`, `pop`,
+        ...) that raises KeyError or `queue.Empty` is recorded as returning None. The `put` and `get` of a
+        queue are recorded as `enqueue` and `dequeue`. A call that returns an awaitable or a future completes
+        when that does.
 
-    def wrap(self, function: Callable[..., Any], *, process: Any = None) -> Callable[..., Any]:
+        Args:
+            target: the object.
+            process: as for `call`.
+            not_found: the other exception types with which a read reports that it found nothing. By default
+                any error but a timeout or a lost connection may mean that, and is checked both ways.
+            ignore: the names of optional parameters that have no effect on the data.
+
+        Raises:
+            TypeError: `not_found` is not an exception type, or several.
+        """
+        return RecordingProxy(target, _build_settings(self, process, not_found, ignore))
+
+    def wrap(
+        self,
+        function: Callable[..., Any],
+        *,
+        process: Any = None,
+        not_found: _Errors | None = None,
+        ignore: Iterable[str] = (),
+    ) -> Callable[..., Any]:
         """Return a wrapper that records each call of `function`, as `watch` does for methods.
 
         Works as a decorator, and on coroutine functions.
         """
-        return record_calls(function, partial(self.call, process=process))
+        return record_calls(function, _build_settings(self, process, not_found, ignore))
 
     @contextmanager
     def fault(self, name: str, detail: str = "") -> Iterator[None]:
@@ -174,6 +200,22 @@ class Recorder:
         self.close()
 
 
+def _build_settings(
+    recorder: Recorder, process: Any, not_found: _Errors | None, ignore: Iterable[str]
+) -> WatchSettings:
+    types = tuple(not_found) if isinstance(not_found, tuple | list | set) else (not_found,)
+    if not_found is not None and not all(
+        isinstance(one, type) and issubclass(one, Exception) for one in types
+    ):
+        raise TypeError(f"not_found must be an exception type or a tuple of them, not {not_found!r:.80}")
+    return WatchSettings(
+        partial(recorder.call, process=process),
+        recorder.no_effect,
+        None if not_found is None else cast("ErrorTypes", types),
+        (ignore,) if isinstance(ignore, str) else tuple(ignore),
+    )
+
+
 class SharedRecorder(Recorder):
     """A recorder that forked processes can share.
 
@@ -211,7 +253,17 @@ class Call:
     Set its `result`. To record a failure without an exception, set `outcome` to "fail" or "info".
     """
 
-    __slots__ = ("_argument", "_client", "_function", "_key", "_process", "_recorder", "outcome", "result")
+    __slots__ = (
+        "_argument",
+        "_client",
+        "_fields",
+        "_function",
+        "_key",
+        "_process",
+        "_recorder",
+        "outcome",
+        "result",
+    )
 
     def __init__(self, recorder: Recorder, function: str, argument: Any, key: Any, process: Any) -> None:
         self._recorder, self._function = recorder, function
@@ -221,6 +273,12 @@ class Call:
         self._key = key if type(key) in _IMMUTABLE_TYPES else snapshot_json(key)
         self.result: Any = None
         self.outcome = "ok"
+        self._fields = ""
+
+    def annotate(self, field: str, data: Any) -> None:
+        """Add a field with JSON data, unless that is empty, to the next event of this call."""
+        if data:
+            self._fields += f',"{field}":{dumps(data)}'
 
     def set_result(self, result: Any) -> None:
         """Snapshot the result. If its type is unsupported, mark the call as indeterminate."""
@@ -232,9 +290,8 @@ class Call:
     def __enter__(self) -> Self:
         if self._client is not None:
             self._process = self._client.acquire_process()
-        self._recorder.begin(
-            ("invoke", monotonic_ns(), self._process, self._function, self._argument, self._key)
-        )
+        process, self._fields = self._process + self._fields, ""
+        self._recorder.begin(("invoke", monotonic_ns(), process, self._function, self._argument, self._key))
         return self
 
     def __exit__(
@@ -253,7 +310,9 @@ class Call:
                 self.outcome = "info"
                 self._complete(field, None)
                 raise
-        self._recorder.append((self.outcome, monotonic_ns(), self._process, field, result, None))
+        self._recorder.append(
+            (self.outcome, monotonic_ns(), self._process + self._fields, field, result, None)
+        )
         if self._client is not None and self.outcome != "info":
             self._client.idle.append(self._process)
 

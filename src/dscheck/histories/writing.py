@@ -10,7 +10,10 @@ from dscheck.common.files import atomic_write
 from dscheck.histories.comparison import list_losses
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.history import History
+from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
+from dscheck.histories.options import without_options
 from dscheck.histories.reading import format_module, formats
+from dscheck.histories.watched_calls import iter_watched
 
 _FORMAT_BY_SUFFIX: Final = {
     ".csv": "csv",
@@ -44,6 +47,8 @@ def write(
     """
     name = choose_output_format(path, format)
     module = format_module(name)
+    if history.watched is not None and name != "jsonl":
+        history = _without_watched_details(history)
     try:
         with atomic_write(path) as temp:
             with _open_output(temp, binary=getattr(module, "BINARY", False)) as file:
@@ -59,6 +64,15 @@ def write(
     except OSError as error:
         raise HistoryError(f"cannot be written: {error.strerror or error}", file=path) from error
     return lost
+
+
+def _without_watched_details(history: History) -> History:
+    """Return the calls as the built-in data types take them. What that may hide becomes a doubt."""
+    reads = history.calls(*filter(is_named_like_a_read, history.functions))
+    history = with_raised_reading(
+        history, [row for row, call in iter_watched(history) if call.error and reads[row]]
+    )
+    return without_options(history, starts_empty=history.hints.get("initial") is None)[0]
 
 
 def choose_output_format(path: Path, format: str | None) -> str:

@@ -2,24 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
+import numpy.typing as npt
 
+from dscheck.common.account import Guess
+from dscheck.common.formatting import join_with_and
 from dscheck.consistency import datatypes
 from dscheck.consistency.acknowledgements import OtherPartitionResults
-from dscheck.consistency.function_names import canonicalise_functions, restore_queue_methods
+from dscheck.consistency.function_names import rename_functions
+from dscheck.consistency.interpretation import Interpretation, interpret, is_own, leave_out_extras
+from dscheck.consistency.replication import availability
+from dscheck.consistency.workloads import choose_levels
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.maelstrom import UNDETECTED
 from dscheck.histories.history import OK, History
-from dscheck.histories.partitioning import PartitionedHistory, PartitionMetadata
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.histories.options import Effect, classify_options
+from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
+from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import KEY, with_watched
+from dscheck.specifications.catalogue import by_name
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.specification import Specification
 
 LEVEL: Final = "linearizable"
 IN_MEMORY_ADVICE: Final = "leave out {disk=} and {cluster=}"
+WORKLOAD_ADVICE: Final = f"{IN_MEMORY_ADVICE}, or check only {{consistency={LEVEL}}}"
+ALL_ARGUMENTS: Final = "the specification may take all arguments of the watched calls"
 _NOT_LOCAL: Final = {
     "log": "polls of a log tie its partitions together",
     "total-queue": "a total-queue is checked for delivery guarantees",
@@ -36,47 +48,99 @@ class PartitionPlan:
     names: Mapping[str, str]
     """The data type's name for each recorded function, in the order of their numbers."""
     has_ties: bool
+    may_cut: bool
+    """Whether a key may be cut at a write. An option such as `ttl` can act across the cut."""
+    workload: tuple[Guess, ...]
+    """The guesses that chose the levels; empty without a known workload."""
+    requires_availability: bool
+    """Whether the workload also has the level `available`. The sample has shown that it holds."""
+    may_have_workload: bool
+    """Whether a partition may still show that the workload is one with other levels."""
 
     @classmethod
-    def from_sample(cls, partitioned: PartitionedHistory, model: str | Specification | None) -> PartitionPlan:
+    def from_sample(
+        cls, partitioned: PartitionedHistory, model: str | Specification | None, *, has_levels: bool
+    ) -> PartitionPlan:
         """Derive the plan from the sample, as `verify` does from a whole history.
 
-        Raises DscheckError if the history cannot be checked in partitions.
+        Args:
+            has_levels: whether the user has requested the levels.
+
+        Raises:
+            DscheckError: the history cannot be checked in partitions.
         """
-        sample = recorded = partitioned.sample
-        is_named = model is not None or "datatype" in sample.hints
+        is_named = model is not None or "datatype" in partitioned.sample.hints
+        if isinstance(model, str) and ".py" in model:
+            model = by_name(model)
+        recorded, sample = (read(partitioned.sample, model).history for read in (leave_out_extras, interpret))
+        uses_default = not has_levels and model in (None, sample.hints.get("datatype"))
+        levels, workload = choose_levels(sample) if uses_default else ((), ())
+        _check_levels(sample, levels)
         if not isinstance(model, Specification):
-            sample = canonicalise_functions(sample, model)
             model = datatypes.build_specification(sample, model)
-        sample = restore_queue_methods(sample, model)
         normalised, _ = datatypes.normalise(sample, model)
         if obstacle := _find_obstacle(sample, normalised, model, is_named=is_named):
-            problem, remedy = obstacle
-            raise HistoryError(f"cannot be checked in partitions, as {problem}", file=sample.name, fix=remedy)
-        names = {name: name for name in recorded.functions}
+            raise refuse(sample, *obstacle)
+        calls = partitioned.watched.calls
+        if is_own(model) and (sample.key == NIL).any() and any(KEY in call.arguments for call in calls):
+            raise refuse(sample, ALL_ARGUMENTS, IN_MEMORY_ADVICE)
+        names = {name: name for name in partitioned.sample.functions}
         for old, new in zip(recorded.function, sample.function, strict=True):
             names[recorded.functions[old]] = sample.functions[new]
         other_results = OtherPartitionResults(
             {name: _list_results(normalised, name) for name in normalised.functions}
         )
-        hints = {**sample.hints, "elsewhere": other_results}
-        return cls(replace(partitioned.metadata, hints=hints), model, names, partitioned.has_ties)
+        return cls(
+            replace(partitioned.metadata, hints={**sample.hints, "elsewhere": other_results}),
+            model,
+            names,
+            partitioned.has_ties,
+            may_cut=not is_own(model)
+            and all(effect is Effect.NONE for call in calls for effect in classify_options(call).values()),
+            workload=workload,
+            requires_availability=availability.LEVEL in levels,
+            may_have_workload=not has_levels and sample.hints.get(UNDETECTED) is True,
+        )
+
+    def restore(self, partition: Partition) -> tuple[History, npt.NDArray[np.int64]]:
+        """Return a partition as it was recorded, and the lines of its back-to-back invocations."""
+        history, back_to_back = self.metadata.restore(partition.records)
+        return with_watched(history, partition.watched), history.line[back_to_back]
+
+    def interpret(self, recorded: History) -> Interpretation:
+        """Bring a partition into the form that the data type takes."""
+        history, excuses = leave_out_extras(recorded, self.specification)
+        return Interpretation(rename_functions(history, self.names), excuses)
 
     def list_cut_functions(self) -> tuple[list[int], list[int]]:
         """Return the numbers of the blind and of the pure functions, which determine where a key can be cut.
 
         Both are empty for a user's specification, whose declarations no single partition could verify.
         """
-        names = [*self.names.values()] if _is_built_in(self.specification) else []
+        names = [*self.names.values()] if self.may_cut else []
         blind = [number for number, name in enumerate(names) if name in self.specification.blind]
         return blind, [number for number, name in enumerate(names) if name in self.specification.pure]
+
+
+def refuse(history: History, problem: str, remedy: str) -> HistoryError:
+    return HistoryError(f"cannot be checked in partitions, as {problem}", file=history.name, fix=remedy)
+
+
+def _check_levels(sample: History, levels: Sequence[str]) -> None:
+    """Raise HistoryError if the levels of a workload are more than partitions can decide."""
+    others = [level for level in levels if level != LEVEL]
+    # The sample has each function with each of its outcomes.
+    if others == [availability.LEVEL] and not availability.check_availability(sample, others[0]).anomalies:
+        return
+    if others:
+        raise refuse(sample, f"its workload must be {join_with_and(levels)}", WORKLOAD_ADVICE)
 
 
 def _find_obstacle(
     sample: History, normalised: History, specification: Specification, *, is_named: bool
 ) -> tuple[str, str] | None:
     """Return why partitioning could change the verdict, and the remedy; None if it cannot."""
-    name, initial = specification.name if _is_built_in(specification) else "", normalised.hints.get("initial")
+    name, initial = "" if is_own(specification) else specification.name, normalised.hints.get("initial")
     if not sample.ordered_in_time:
         return "it does not record real time, without which keys are not independent", IN_MEMORY_ADVICE
     if not specification.keyed or name in _NOT_LOCAL:
@@ -94,10 +158,6 @@ def _find_obstacle(
         fix = "call the function add_and_get or get_and_add, or record null"
         return "only the whole history shows what the results of counter updates mean", fix
     return None
-
-
-def _is_built_in(specification: Specification) -> bool:
-    return type(specification) is SPECIFICATIONS.get(specification.name)
 
 
 def _is_acknowledgement(result: object) -> bool:

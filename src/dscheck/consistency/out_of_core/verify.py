@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -20,7 +21,7 @@ from dscheck.common.limits import Budget, Limits, enforce_limits
 from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.function_names import rename_functions
+from dscheck.consistency import databases
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -32,6 +33,7 @@ from dscheck.consistency.levels import resolve
 from dscheck.consistency.linearizability.realtime import VACUOUS_WARNING
 from dscheck.consistency.out_of_core.plan import IN_MEMORY_ADVICE, LEVEL, PartitionPlan
 from dscheck.consistency.out_of_core.worker import PartitionResult, PartitionTask, check_partition
+from dscheck.consistency.replication import availability
 from dscheck.consistency.vacuity import Activity, build_account
 from dscheck.consistency.verification import Verification, build_unread
 from dscheck.histories.errors import HistoryError, WrongOption
@@ -41,6 +43,7 @@ from dscheck.specifications.specification import Specification
 
 _DEFAULT_MEMORY_BYTES: Final = 2 << 30
 """The memory for which partitions are sized if there is no limit."""
+_COUNTED: Final = re.compile(r"^[\d,]+ ((?:failed )?\w+?)s?\b")
 _MAX_WARNINGS: Final = 3
 """Each partition reports the same problem with its own example, so only a few are kept."""
 
@@ -73,7 +76,8 @@ def verify_out_of_core(
             enforce_limits(time, max_bytes) as budget,
         ):
             partitioned = PartitionedHistory(source, folder, **options)
-            aggregator = _Aggregator(partitioned, PartitionPlan.from_sample(partitioned, model))
+            plan = PartitionPlan.from_sample(partitioned, model, has_levels=bool(consistency))
+            aggregator = _Aggregator(partitioned, plan, allow_vacuous)
             aggregator.check_all(
                 machines or Cluster(1), budget, partition_memory, memory if machines else max_bytes
             )
@@ -82,7 +86,7 @@ def verify_out_of_core(
             paths = [source] if isinstance(source, str | os.PathLike) else source
             return build_unread(map(Path, paths), describe_abort(error), [LEVEL])
         aggregator.abort_reason = describe_abort(error)
-    return aggregator.build_verification(perf_counter() - start, allow_vacuous=allow_vacuous)
+    return aggregator.build_verification(perf_counter() - start, consistency)
 
 
 def choose_partition_sizes(memory: int | None) -> tuple[int, int]:
@@ -92,13 +96,25 @@ def choose_partition_sizes(memory: int | None) -> tuple[int, int]:
 
 def _sum_accounts(accounts: Sequence[Account]) -> Account:
     """Merge the guesses of the partitions, and add up the counts of equal omissions."""
-    counts = Counter[Omission]()
+    counts, doubtful = Counter[Omission](), set[Omission]()
     for omission in (omission for account in accounts for omission in account.left_out):
-        counts[replace(omission, count=0)] += omission.count
+        single = replace(_recount(omission, 1), may_hide_violation=False)
+        counts[single] += omission.count
+        if omission.may_hide_violation:
+            doubtful.add(single)
     return Account(
         guesses=tuple(dict.fromkeys(guess for account in accounts for guess in account.guesses)),
-        left_out=tuple(replace(omission, count=count) for omission, count in counts.items()),
+        left_out=tuple(
+            replace(_recount(single, count), may_hide_violation=single in doubtful)
+            for single, count in counts.items()
+        ),
     )
+
+
+def _recount(omission: Omission, count: int) -> Omission:
+    """Change the count of an omission, also in a text such as "3 calls of qsize"."""
+    what = _COUNTED.sub(lambda match: plural(count, match[1]), omission.what)
+    return replace(omission, what=what, count=count)
 
 
 @contextmanager
@@ -121,9 +137,10 @@ class _Aggregator:
 
     partitioned: PartitionedHistory
     plan: PartitionPlan
+    allow_vacuous: bool
     results: list[PartitionResult] = field(default_factory=list)
     first_violation: PartitionResult | None = None
-    """The only result whose witness records are kept."""
+    """The only result whose partition is kept."""
     abort_reason: str = "some partitions returned no result"
     """Why some partitions were not checked; empty if all were."""
 
@@ -141,39 +158,52 @@ class _Aggregator:
                 submitted += 1
                 yield PartitionTask(
                     self.plan,
-                    partition,
+                    self.partitioned.with_watched_calls(partition),
                     Limits(seconds=budget.seconds_left, memory=task_memory),
                     current_formatter(),
+                    self.allow_vacuous,
                 )
 
         cluster.ship_class(type(self.plan.specification))
         for result in cluster.map(check_partition, pending := generate_tasks()):
-            self.first_violation = self.first_violation or (result if result.witness_records else None)
-            self.results.append(result._replace(witness_records=b""))
+            self.first_violation = self.first_violation or (result if result.witness else None)
+            self.results.append(result._replace(witness=None))
             if budget.exhausted_reason or result.level_result.interrupted:
                 self.abort_reason = budget.exhausted_reason or INTERRUPT_REASON
                 return
         if next(pending, None) is None and submitted == len(self.results):
             self.abort_reason = ""
 
-    def build_verification(self, seconds: float, *, allow_vacuous: bool) -> Verification:
+    def build_verification(self, seconds: float, consistency: Sequence[str]) -> Verification:
         result = replace(self._merge_results(), seconds=seconds)
-        history = (
-            self.plan.metadata.restore(self.first_violation.witness_records)[0]
-            if self.first_violation
-            else self.partitioned.sample
-        )
+        results = (result, *self._report_availability())
+        witness = self.first_violation.witness if self.first_violation else None
+        history = self.plan.interpret(
+            self.plan.restore(witness)[0] if witness else self.partitioned.sample
+        ).history
         return Verification(
-            history=rename_functions(history, self.plan.names),
+            history=history,
             omitted_operations=self.partitioned.operations - len(history),
             datatype=self.plan.specification.name,
-            requested_levels=(LEVEL,),
-            level_results=(result,),
-            strongest_satisfied=(LEVEL,) * (result.verdict is Verdict.HOLDS and not result.vacuous),
+            requested_levels=tuple(one.level for one in results),
+            level_results=results,
+            strongest_satisfied=tuple(
+                one.level for one in results if one.verdict is Verdict.HOLDS and not one.vacuous
+            ),
             weakest_violated=(LEVEL,) * (result.verdict is Verdict.VIOLATED),
             seconds=seconds,
-            account=self._merge_accounts() + Account(allow_vacuous=allow_vacuous),
+            remarks=tuple(filter(None, map(databases.get_remark, consistency))),
+            account=self._merge_accounts()
+            + Account(guesses=self.plan.workload, allow_vacuous=self.allow_vacuous),
         )
+
+    def _report_availability(self) -> Iterator[LevelResult]:
+        if self.plan.requires_availability:
+            covered = plural(self.partitioned.operations, "operation")
+            algorithm = "counting of successful operations"
+            yield LevelResult(
+                level=availability.LEVEL, verdict=Verdict.HOLDS, covered=covered, algorithm=algorithm
+            )
 
     def _merge_accounts(self) -> Account:
         """Sum over the partitions. Vacuity is decided for the whole history, as it is in memory."""

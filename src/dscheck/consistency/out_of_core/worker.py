@@ -9,17 +9,26 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.account import Account
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import OptionFormatter, format_keyword, use_formatter
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.alternative_readings import mark_harmless
-from dscheck.consistency.function_names import rename_functions
+from dscheck.consistency.alternative_readings import clear_doubts
+from dscheck.consistency.call_forms import CallForm, detect_call_form
+from dscheck.consistency.interpretation import excuse_violations, is_own
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
 from dscheck.consistency.linearizability.check import check, evict_table
 from dscheck.consistency.linearizability.near_linear.datatype import cite
 from dscheck.consistency.linearizability.positions import break_ties
-from dscheck.consistency.out_of_core.plan import PartitionPlan
+from dscheck.consistency.out_of_core.plan import (
+    ALL_ARGUMENTS,
+    IN_MEMORY_ADVICE,
+    WORKLOAD_ADVICE,
+    PartitionPlan,
+    refuse,
+)
 from dscheck.consistency.vacuity import Activity, count_outcomes, measure_activity, measure_cut
+from dscheck.histories.formats.maelstrom import infer_workload
 from dscheck.histories.history import History
 from dscheck.histories.partitioning import Partition
 
@@ -36,6 +45,7 @@ class PartitionTask(NamedTuple):
     partition: Partition
     limits: Limits
     format_option: OptionFormatter = format_keyword
+    allow_vacuous: bool = False
 
 
 class PartitionResult(NamedTuple):
@@ -44,8 +54,8 @@ class PartitionResult(NamedTuple):
     """The number of operations, by outcome."""
     activity: Activity
     continues: bool
-    witness_records: bytes
-    """The partition's records, to which the anomalies' rows refer; empty if there are no anomalies."""
+    witness: Partition | None
+    """The partition, to which the anomalies' rows refer; None if there are no anomalies."""
 
 
 def check_partition(task: PartitionTask) -> PartitionResult:
@@ -56,8 +66,13 @@ def check_partition(task: PartitionTask) -> PartitionResult:
 
 def _check(task: PartitionTask) -> PartitionResult:
     plan, partition, budget = task.plan, task.partition, Budget(task.limits)
-    history, back_to_back = plan.metadata.restore(partition.records)
-    history = rename_functions(history, plan.names)
+    recorded, tied_lines = plan.restore(partition)
+    _check_agreement(plan, recorded)
+    interpretation = plan.interpret(
+        replace(recorded, account=recorded.account + Account(allow_vacuous=task.allow_vacuous))
+    )
+    history = interpretation.history
+    back_to_back = np.isin(history.line, tied_lines)
     [result] = check(history, plan.specification, limits=budget.remaining())
     if result.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
         [strict_result] = check(
@@ -67,10 +82,10 @@ def _check(task: PartitionTask) -> PartitionResult:
             undecided_if_holds(result, _TIES) if strict_result.verdict is Verdict.VIOLATED else strict_result
         )
     recheck = partial(check, specification=plan.specification, limits=budget.remaining())
-    if result.verdict is Verdict.HOLDS and (readings := history.other_readings):
-        others = (recheck(rename_functions(other, plan.names))[0] for other in readings.histories)
-        if all(other.verdict is Verdict.HOLDS for other in others):
-            result = replace(result, account=mark_harmless(result.account, readings.omissions))
+    [result] = excuse_violations(interpretation, [result], recheck, is_keyed=True)
+    _, [result] = clear_doubts(
+        Account(), history, [result], lambda other: recheck(plan.interpret(other).history)
+    )
     activity = measure_activity(history, plan.specification.name, plan.specification, recheck)
     if partition.is_continued:
         activity += measure_cut(history)
@@ -84,8 +99,19 @@ def _check(task: PartitionTask) -> PartitionResult:
         count_outcomes(history),
         activity,
         partition.continues,
-        partition.records if result.anomalies else b"",
+        partition if result.anomalies else None,
     )
+
+
+def _check_agreement(plan: PartitionPlan, recorded: History) -> None:
+    """Raise HistoryError if the partition shows that a check in memory would read the history otherwise."""
+    if plan.may_have_workload and (workload := infer_workload(recorded)):
+        raise refuse(
+            recorded, f"its workload is Maelstrom's {workload}, which has other levels", WORKLOAD_ADVICE
+        )
+    specification = plan.specification
+    if is_own(specification) and detect_call_form(recorded, specification) is not CallForm.WITHOUT_OPTIONS:
+        raise refuse(recorded, ALL_ARGUMENTS, IN_MEMORY_ADVICE)
 
 
 def _break_ties_by_line(history: History, back_to_back: npt.NDArray[np.bool_]) -> History:

@@ -30,6 +30,7 @@ _WORKLOADS: Final = {
     "txn-rw-register": ("rw-register", {"txn"}),
 }
 """The data type and the functions of each workload."""
+UNDETECTED: Final = "may be maelstrom"
 _OPTIONS: Final = ("workload", "consistency-models", "availability")
 _LOGGED_OPTION: Final = re.compile(rf"^[ {{]:({'|'.join(_OPTIONS)})\s+([(\[][^)\]]*|[^\s,}}]+)", re.MULTILINE)
 """Matches a top-level entry of the test map, which Jepsen pretty-prints at the start of its log."""
@@ -58,6 +59,19 @@ def with_workload(history: History, file: Path) -> History:
     return history
 
 
+def with_workload_of_sample(sample: History, file: Path) -> History:
+    """As `with_workload`, for a sample, which cannot show the pause before the final reads.
+
+    If that pause would identify a workload, the hint UNDETECTED is set: call `infer_workload` on the whole.
+    """
+    untimed = replace(sample, invoke_time=None)
+    hints = with_workload(untimed, file).hints
+    if "maelstrom" not in hints and sample.format.startswith("jepsen"):
+        sources = (source for source, _ in _list_candidates(untimed, file.resolve().parent))
+        hints = hints | {UNDETECTED: "operations" in sources}
+    return replace(sample, hints=hints)
+
+
 def _list_candidates(history: History, folder: Path) -> Iterator[tuple[str, dict[str, str]]]:
     """Yield each source with the options that it records; nothing for a run of another Jepsen test."""
     log, test = _read_start(folder / "jepsen.log"), _read_start(folder / "test.jepsen")
@@ -73,7 +87,7 @@ def _list_candidates(history: History, folder: Path) -> Iterator[tuple[str, dict
         yield "test.jepsen", {"workload": "lin-kv"} | options
     if re.match(r"\d{8}T\d{6}|latest$", folder.name):
         yield "folder", {"workload": folder.parent.name}
-    yield "operations", {"workload": _infer_workload(history)}
+    yield "operations", {"workload": infer_workload(history)}
 
 
 def _read_start(file: Path) -> bytes:
@@ -107,7 +121,7 @@ def _decode_arguments(test: bytes) -> list[str]:
     return arguments
 
 
-def _infer_workload(history: History) -> str:
+def infer_workload(history: History) -> str:
     """Return the workload that the operations show; empty if other tests record the same."""
     functions = set(history.functions)
     if history.has_keys or history.micro is not None:

@@ -32,6 +32,7 @@ from dscheck.histories.lazy_values import BOOL, BYTES
 from dscheck.histories.merging import merge_histories
 from dscheck.histories.not_found import combine_with_readings
 from dscheck.histories.values import ATOM, COMPOUND, NIL
+from dscheck.histories.watched_calls import FIELD, CallScanner, with_watched
 
 NAME: Final = "jsonl"
 SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"
@@ -82,9 +83,18 @@ def read(
         raise HistoryError(f"unknown order {order!r}", file=path, fix="use line or time")
     ends_early = fields.get("incomplete", False)
     truncated = ends_early or bool(fields.get("truncated")) if truncated is None else truncated
+    scanner = CallScanner() if FIELD in fields else None
     columns = _parse_columns(
-        path, parse, order, strict=True, exact=bool(fields.get("exact")), truncated=truncated
+        path,
+        partial(parse, scanner=scanner),
+        order,
+        strict=True,
+        exact=bool(fields.get("exact")),
+        truncated=truncated,
     )
+    if scanner:
+        unused, *counts = columns["skipped"]
+        columns = {**columns, "skipped": ([name for name in unused if name != FIELD], *counts)}
     values = extract_values(columns)
     hints: dict[str, Any] = {name: from_json(fields[name]) for name in HINTS if name in fields}
     hints |= from_json(fields.get("hints", {}))
@@ -104,6 +114,7 @@ def read(
         ordered_in_time=fields.get("ordered_in_time", True),
     )
     history = replace(history, account=parse_stored_account(fields, path) + history.account)
+    history = with_watched(history, scanner.select(history.line) if scanner else {})
     is_cut = truncated and not ends_early and columns["ends_in_line"]
     cut = count_omission(int(is_cut), "line", "the last one is incomplete: the recorder was killed")
     history = with_account(history, left_out=[cut])
@@ -150,7 +161,7 @@ def _parse_columns(path: Path, parse: Parse, order: str, **format_options: bool)
 def _check_process_times(path: Path, **format_options: bool) -> None:
     """Raise HistoryError if times run backwards within one process, which no `order` can fix."""
     try:
-        parse_file(path, "json-lines", order="line", **format_options)
+        parse_file(path, "json-lines", None, order="line", **format_options)
     except HistoryError as error:
         if "backwards in process" in error.problem:
             raise error from None

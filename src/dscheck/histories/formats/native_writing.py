@@ -14,8 +14,9 @@ from dscheck.histories.building import positions
 from dscheck.histories.formats.encoding import format_json, to_json
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
 from dscheck.histories.log_entries import BEGIN, END, INVOKE, iter_log_entries
-from dscheck.histories.not_found import ERROR, find_not_found_rows, without_not_found
+from dscheck.histories.not_found import ERROR, RAISED, find_not_found_rows, without_not_found
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import FIELD
 
 VERSION: Final = HISTORY.version
 HINTS: Final = ("datatype", "initial", "incomplete")
@@ -43,6 +44,8 @@ def _build_header(history: History) -> dict[str, Any]:
         others["account"] = replace(account, guesses=()).to_json()
     if others:
         header["hints"] = others
+    if history.watched is not None:
+        header[FIELD] = 1
     return header
 
 
@@ -73,7 +76,7 @@ def _iter_operation_lines(history: History) -> Iterable[dict[str, Any]]:
             line["type"] = OUTCOMES[history.outcome[row]]
         if row in not_found:
             line["error"] = ERROR
-        yield line | _encode_stamps(history, row)
+        yield line | _encode_stamps(history, row) | _encode_raised(history, row)
 
 
 def _iter_event_lines(history: History) -> Iterable[dict[str, Any]]:
@@ -92,6 +95,8 @@ def _iter_event_lines(history: History) -> Iterable[dict[str, Any]]:
             line["result"] = encode(history.result[row])
         elif row in not_found:
             line["error"] = ERROR
+        if phase != INVOKE:
+            line |= _encode_raised(history, row)
         if time is not None:
             line["time"] = time
         yield line
@@ -114,7 +119,14 @@ def _encode_invocation(history: History, row: int, encode: Callable[[Any], Any])
         line["txn"] = micro
     elif history.argument[row] != NIL:
         line["argument"] = encode(history.argument[row])
+    if history.watched is not None and history.watched[row] and (details := history.watched[row].to_json()):
+        line[FIELD] = details
     return line
+
+
+def _encode_raised(history: History, row: int) -> dict[str, str]:
+    call = None if history.watched is None else history.watched[row]
+    return {"error": RAISED + call.error} if call and call.error else {}
 
 
 def _encode_micro(history: History, row: int, encode: Callable[[Any], Any]) -> list[Any] | None:

@@ -15,8 +15,10 @@ from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
 from dscheck.histories.log_file import snapshot_json
+from dscheck.histories.not_found import is_named_like_a_read, is_not_found_error
 from dscheck.histories.parameters import Parameters
 from dscheck.histories.python_objects import to_history
+from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.specification import Specification
 from dscheck.testing.concurrency.execution import Order, Subject
 from dscheck.testing.concurrency.linearization import Criterion, OrderSearch, reproduces
@@ -178,7 +180,7 @@ def _build_verification(
         anomalies=(anomaly,),
     )
     instance = subject.create_instance()
-    records = [_to_history_record(instance, operation, timed=True) for operation in operations]
+    records = [_to_history_record(instance, operation, timed=True)[0] for operation in operations]
     for operation, record in zip(operations, records, strict=True):
         if operation.error is not None:
             record |= {"return": operation.completed, "result": type(operation.error).__name__}
@@ -210,11 +212,14 @@ def create_specification_oracle(
     cache: dict[str, Violation | None] = {}
 
     def check(operations: Sequence[CallRecord]) -> Violation | None:
-        history = [
+        converted = [
             _to_history_record(instance, operation, timed=level is not Criterion.SERIALIZABLE)
             for operation in operations
         ]
-        if (key := repr(history)) not in cache:
+        if (key := repr(converted)) not in cache:
+            history = to_history([record for record, _ in converted])
+            details = {row: converted[line - 1][1] for row, line in enumerate(history.line.tolist())}
+            history = with_watched(history, {row: call for row, call in details.items() if call.arguments})
             result = verify(history, model=specification, consistency=[consistency], allow_vacuous=True)
             if result.verdict is Verdict.UNDECIDED:
                 raise DscheckError(str(result))
@@ -224,16 +229,18 @@ def create_specification_oracle(
     return check
 
 
-def _to_history_record(instance: Any, operation: CallRecord, *, timed: bool) -> dict[str, Any]:
-    """Convert an operation to the input format of `verify`. Unless `timed`, all operations overlap.
+def _to_history_record(
+    instance: Any, operation: CallRecord, *, timed: bool
+) -> tuple[dict[str, Any], WatchedCall]:
+    """Convert an operation to the input format of `verify`, and its options. Unless `timed`, all overlap.
 
-    A call that raised LookupError counts as returning nothing. A call that raised anything else, was
-    cancelled or blocks forever is indeterminate.
+    A call that raised LookupError counts as returning nothing, and so does a read whose exception is named
+    like "not found". A call that raised anything else, was cancelled or blocks forever is indeterminate.
     """
     name, arguments, keywords = split_call(operation.call)
-    argument = key = None
+    argument, key, details = None, None, WatchedCall()
     if arguments or keywords:
-        argument, key, *_ = Parameters(attrgetter(name)(instance), name).split(arguments, keywords)
+        argument, key, _, details = Parameters(attrgetter(name)(instance), name).split(arguments, keywords)
     client = f"client {operation.client + 1}"
     record = {
         "process": client if timed else f"{client}, call {operation.index + 1}",
@@ -242,10 +249,11 @@ def _to_history_record(instance: Any, operation: CallRecord, *, timed: bool) -> 
         "key": _to_storable(key),
         "call": operation.invoked if timed else 0,
     }
-    is_determinate = operation.error is None or isinstance(operation.error, LookupError)
+    is_absent = is_named_like_a_read(name) and is_not_found_error(type(operation.error).__name__.lower())
+    is_determinate = operation.error is None or isinstance(operation.error, LookupError) or is_absent
     if operation.completed is not None and not operation.was_cancelled and is_determinate:
         record |= {"return": operation.completed if timed else 1, "result": _to_storable(operation.result)}
-    return record
+    return record, details
 
 
 def _to_storable(value: Any) -> Any:

@@ -1,0 +1,179 @@
+"""Leave out the options of watched calls, for a data type that has none, and account for them."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from dataclasses import replace
+from enum import Enum
+from functools import cache
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Account, Omission
+from dscheck.common.formatting import plural
+from dscheck.histories.history import FAIL, INFO, NEVER, OK, History, renumber_positions
+from dscheck.histories.not_found import LOOKUPS, READ_SYNONYMS, READS
+from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import Option, WatchedCall, iter_watched
+
+Rows = npt.NDArray[np.int64]
+
+
+class Effect(Enum):
+    """What an option may do to a call. The value is the reason in the account."""
+
+    NONE = "no effect on the data"
+    RELAXES = "checked as if it had no effect"
+    """It may permit more, such as an expiry or a stale read."""
+    DEFAULT = "a result that equals it may mean that nothing was found"
+    CONDITION = "the write counts only if its condition was true"
+    UNKNOWN = "its effect is unknown"
+
+
+_HARMLESS: Final = re.compile(
+    r"\b(timeout|deadline|block|blocking|wait|nowait|retry|retries|attempts|backoff|trace|span|log|logger"
+    r"|verbose|debug|callback|loop|ctx|context|compress)\b"
+)
+_GUARANTEE: Final = re.compile(
+    r"\b(sync|fsync|flush|durable|persist|persistent|consistent|consistency|linearizable|quorum|strong)\b"
+)
+"""Harmless if the option is True; another value may ask for less."""
+_RELAXING: Final = re.compile(
+    r"\b(ttl|ex|px|exat|pxat|expire|expires|expiry|expiration|exptime|age|lease|stale|cache|cached|noreply"
+    r"|serializable|replica|request id)\b"
+)
+_NEEDS_PRESENCE: Final = {
+    **dict.fromkeys(("nx", "if_absent", "if_not_exists"), False),
+    **dict.fromkeys(("xx", "if_exists", "prev_exist"), True),
+}
+"""The conditions on a write, and whether the key must exist for it."""
+_PUTS: Final = ("put", "set", "write", "store")
+_UPDATES: Final = ("append", "add", "inc", "incr", "increment", "incrby", "dec", "decr", "decrement")
+_DELETES: Final = ("delete", "del", "remove")
+_INSERTS: Final = ("enqueue", "push", "insert")
+_REMEDY: Final = (
+    "if it has none, pass its name as `ignore=` to `watch`; otherwise use a specification that takes it"
+)
+
+
+def classify_options(call: WatchedCall) -> dict[str, Effect]:
+    """Return the effect of each option of a call, by its name."""
+    return {one.name: Effect.NONE if one.name in call.ignored else _classify(one) for one in call.options}
+
+
+def _classify(option: Option) -> Effect:
+    name, value = option
+    words = re.sub("_|(?<=[a-z])(?=[A-Z])", " ", name).lower()
+    if value is None:
+        return Effect.NONE
+    if name == "default":
+        return Effect.DEFAULT
+    if name in _NEEDS_PRESENCE and (value or name != "prev_exist"):
+        return Effect.CONDITION if value else Effect.NONE
+    if _RELAXING.search(words):
+        return Effect.RELAXES
+    if _GUARANTEE.search(words):
+        return Effect.NONE if value is True else Effect.RELAXES
+    return Effect.NONE if _HARMLESS.search(words) else Effect.UNKNOWN
+
+
+def without_options(history: History, *, starts_empty: bool) -> tuple[History, dict[int, str]]:
+    """List the options as left out, and decide what conditional writes and reads with a default did.
+
+    Args:
+        starts_empty: whether no key exists before its first write.
+
+    Returns:
+        The history, and for each key with an option that could explain a violation, that option.
+    """
+    classify = cache(classify_options)
+    effects = {row: classify(call) for row, call in iter_watched(history)}
+    resolved, unclear = _resolve_outcomes(history, effects, starts_empty=starts_empty)
+    counts, excuses = Counter[tuple[str, Effect]](), dict[int, str]()
+    for row, options in effects.items():
+        for name, effect in options.items() if history.outcome[row] != FAIL else ():
+            known = Effect.UNKNOWN if effect is Effect.CONDITION and row in unclear else effect
+            counts[name, known] += 1
+            if effect in (Effect.RELAXES, Effect.UNKNOWN):
+                excuses.setdefault(int(history.key[row]), f"the option {name}, which was left out")
+    left_out = tuple(
+        Omission(
+            f"{plural(count, 'use')} of the option {name}",
+            count,
+            effect.value,
+            _REMEDY if effect is Effect.UNKNOWN else "",
+            may_hide_violation=effect is Effect.UNKNOWN,
+        )
+        for (name, effect), count in counts.items()
+    )
+    return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), excuses
+
+
+def _resolve_outcomes(
+    history: History, effects: dict[int, dict[str, Effect]], *, starts_empty: bool
+) -> tuple[History, set[int]]:
+    """Settle the calls that depend on whether their key existed. Return also those that stay unclear."""
+    conditions, defaults = dict[int, bool](), set[int]()
+    for row, call in iter_watched(history):
+        for name, value in call.options if history.outcome[row] == OK else ():
+            if effects[row][name] is Effect.CONDITION:
+                conditions[row] = _NEEDS_PRESENCE[name]
+            elif effects[row][name] is Effect.DEFAULT and history.values.code(value) == history.result[row]:
+                defaults |= set() if call.result else {row}  # a mapping shows which of the two it was
+    if not conditions and not defaults:
+        return history, set()
+    outcome, result = history.outcome.copy(), history.result.copy()
+    keys, rows_by_key = history.key.tolist(), defaultdict[int, list[int]](list)
+    for row in np.flatnonzero(history.outcome != FAIL).tolist():
+        rows_by_key[keys[row]].append(row)
+    changes_nothing = history.calls(*LOOKUPS)
+    changes_nothing[[row for row, needs_presence in conditions.items() if needs_presence]] = True
+    masks = changes_nothing, history.calls(*_PUTS, *_UPDATES), history.calls(*_DELETES)
+    only_stores = history.calls(*_PUTS, *_INSERTS, *_DELETES, *READS, *READ_SYNONYMS)
+    for key in {keys[row] for row in (*conditions, *defaults)}:
+        rows = np.array(rows_by_key[key])
+        may_exist, may_be_absent = _find_presence(history, rows, *masks, starts_empty=starts_empty)
+        stored = set(history.argument[rows].tolist()) if starts_empty and only_stores[rows].all() else None
+        for row, exists, is_absent in zip(rows.tolist(), may_exist, may_be_absent, strict=True):
+            if row in conditions:
+                outcome[row] = INFO if exists and is_absent else OK if exists == conditions[row] else FAIL
+                result[row] = NIL
+            elif row in defaults and is_absent:
+                is_ambiguous = exists and (stored is None or result[row] in stored)
+                outcome[row], result[row] = INFO if is_ambiguous else OK, NIL
+    returned = np.where(outcome == INFO, NEVER, history.returned)
+    resolved = renumber_positions(replace(history, outcome=outcome, result=result, returned=returned))
+    return resolved, {row for row in conditions if outcome[row] == INFO}
+
+
+def _find_presence(
+    history: History,
+    rows: Rows,
+    changes_nothing: npt.NDArray[np.bool_],
+    creates: npt.NDArray[np.bool_],
+    deletes: npt.NDArray[np.bool_],
+    *,
+    starts_empty: bool,
+) -> tuple[npt.NDArray[np.bool_], npt.NDArray[np.bool_]]:
+    """Return for each operation on one key whether the key may exist at its turn, and whether it may not."""
+    writes = rows[~changes_nothing[rows]]
+    if not history.ordered_in_time or not (creates[writes] | deletes[writes]).all():
+        return np.ones(len(rows), np.bool_), np.ones(len(rows), np.bool_)
+    invoked, returned = history.invoked, history.returned
+    # A write is overwritten if it returned before `latest`, the last invocation of a completed write.
+    by_return = writes[np.argsort(returned[writes])]
+    completed = np.searchsorted(returned[by_return], invoked[rows])
+    latest = np.maximum.accumulate(np.concatenate([[-1], invoked[by_return]]))[completed]
+
+    def may_come_last(chosen: Rows) -> npt.NDArray[np.bool_]:
+        begun = np.searchsorted(invoked[chosen], returned[rows])
+        overwritten = np.searchsorted(np.sort(returned[chosen]), latest)
+        is_possible: npt.NDArray[np.bool_] = begun - overwritten - np.isin(rows, chosen) > 0
+        return is_possible
+
+    is_first = completed == 0
+    may_exist = may_come_last(writes[creates[writes]]) | (is_first & (not starts_empty))
+    return may_exist, may_come_last(writes[deletes[writes]]) | is_first

@@ -1,0 +1,82 @@
+"""Classify the exception of a watched call: does it mean "not found", or that the reply was lost?"""
+
+from __future__ import annotations
+
+import errno
+import re
+from asyncio import QueueEmpty
+from queue import Empty
+from typing import Any, Final
+
+from dscheck.histories.not_found import LOOKUPS, is_not_found_error
+
+ErrorTypes = tuple[type[BaseException], ...]
+
+_NOT_FOUND: Final = (KeyError, Empty, QueueEmpty)
+_NETWORK_ERRORS: Final = (
+    errno.EHOSTUNREACH,
+    errno.EHOSTDOWN,
+    errno.ENETUNREACH,
+    errno.ENETDOWN,
+    errno.ENOTCONN,
+)
+_TRANSIENT: Final = re.compile(
+    r"time.?d?.?out|deadline|connect|unavailable|unreachable|network|socket|gaierror|transport|broken.?pipe"
+    r"|cancel|leader|quorum|partitioned|busy|overload|throttl|try.?again|temporar|transient|retry|incompleteread"
+)
+_MAX_CAUSES: Final = 5
+
+
+def list_not_found_types(function: str, declared: ErrorTypes | None) -> ErrorTypes:
+    """Return the exceptions with which a read of this name certainly reports that it found nothing.
+
+    The IndexError of a function such as `pop` means an empty sequence; that of a lookup is a fault.
+    """
+    return (*_NOT_FOUND, *(() if function in LOOKUPS else (IndexError,)), *(declared or ()))
+
+
+def may_mean_not_found(error: BaseException, key: Any, *, has_no_effect: bool) -> bool:
+    """Whether a read that raised this may have found nothing. Any error may, unless it shows another cause.
+
+    Args:
+        key: the key of the call, which the message may quote.
+        has_no_effect: whether the user has declared the error a definite failure.
+    """
+    if not isinstance(error, Exception) or _is_network_error(error):
+        return False
+    if isinstance(error, LookupError) or is_not_found_error(type(error).__name__.lower()):
+        return True
+    if _has_transient_name(error):
+        return False
+    message = _get_message(error)
+    if isinstance(key, str) and _TRANSIENT.search(key.lower()):
+        message = message.replace(key.lower(), "")
+    if is_not_found_error(message):
+        return True
+    return not (has_no_effect or _TRANSIENT.search(message) or _has_transient_cause(error))
+
+
+def _get_message(error: Exception) -> str:
+    try:
+        return str(error)[:1000].lower()
+    except Exception:  # the caller must get the original error
+        return ""
+
+
+def _is_network_error(error: BaseException) -> bool:
+    is_unreachable = isinstance(error, OSError) and error.errno in _NETWORK_ERRORS
+    return is_unreachable or isinstance(error, TimeoutError | ConnectionError)
+
+
+def _has_transient_name(error: BaseException) -> bool:
+    return any(_TRANSIENT.search(base.__name__.lower()) for base in type(error).__mro__)
+
+
+def _has_transient_cause(error: BaseException) -> bool:
+    for _ in range(_MAX_CAUSES):
+        if error.__cause__ is None:
+            break
+        error = error.__cause__
+        if _is_network_error(error) or _has_transient_name(error):
+            return True
+    return False

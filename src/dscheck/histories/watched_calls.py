@@ -1,0 +1,198 @@
+"""What `Recorder.watch` knows about a call beyond its key, argument and result: the field `x-watch`.
+
+A watched `put(name, value, ttl=5)` has the key `name` and the argument `value`, as the built-in data types
+expect. This field has the rest, so that `with_all_arguments` can restore the call for a user's specification.
+"""
+
+from __future__ import annotations
+
+import json
+from array import array
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.encoding import from_json, to_json
+from dscheck.histories.history import OK, History
+from dscheck.histories.values import NIL
+
+FIELD: Final = "x-watch"
+"""The name of the field in an operation. It is read only if the header has it too."""
+KEY: Final = "key"
+_MARKER: Final = f'"{FIELD}"'.encode()
+
+
+class Option(NamedTuple):
+    """An argument that is neither the key nor a part of the operation's argument."""
+
+    name: str
+    value: Any
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class WatchedCall:
+    """The details of a call. Calls that differ only in their key and argument share an instance."""
+
+    arguments: tuple[int | str | Option, ...] = ()
+    """The arguments in the caller's order: an index into the operation's argument, KEY, or an option."""
+    ignored: tuple[str, ...] = ()
+    """The options that have no effect: they have their default value, or the user said so."""
+    method: str = ""
+    """The method's name, if the operation has another one."""
+    result: tuple[Any, ...] = ()
+    """What the caller got, if the operation's result may differ from it."""
+    error: str = ""
+    """The type of an exception that may mean "not found". A file has it in the field `error`."""
+
+    @property
+    def options(self) -> list[Option]:
+        return [one for one in self.arguments if isinstance(one, Option)]
+
+    def restore_argument(self, key: Any, argument: Any) -> Any:
+        """Return all arguments as one value: several become a tuple."""
+        count = sum(isinstance(one, int) for one in self.arguments)
+        values = argument if count > 1 else (argument,)
+        if not self.arguments or not isinstance(values, tuple) or len(values) < count:
+            return argument  # a placeholder for values that a history cannot store
+        restored = [
+            one.value if isinstance(one, Option) else values[one] if isinstance(one, int) else key
+            for one in self.arguments
+        ]
+        return restored[0] if len(restored) == 1 else tuple(restored)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the content of the field; empty if none is needed."""
+        arguments = [
+            {one.name: to_json(one.value)} if isinstance(one, Option) else one for one in self.arguments
+        ]
+        data = {"arguments": arguments, "ignored": list(self.ignored), "method": self.method}
+        return {name: part for name, part in data.items() if part} | (
+            {"result": to_json(self.result[0])} if self.result else {}
+        )
+
+    @classmethod
+    def from_json(cls, data: Any) -> WatchedCall:
+        """Invert `to_json`. Raises ValueError for other data."""
+        match {"arguments": [], "ignored": [], "method": "", **data} if isinstance(data, dict) else None:
+            case {"arguments": list(arguments), "ignored": list(ignored), "method": str(method), **rest}:
+                indices = sorted(one for one in arguments if type(one) is int)
+                if rest.keys() <= {"result"} and indices == list(range(len(indices))):
+                    result = tuple(map(from_json, rest.values()))
+                    return cls(tuple(map(_parse_argument, arguments)), tuple(ignored), method, result)
+        raise ValueError(data)
+
+
+def _parse_argument(data: Any) -> int | str | Option:
+    if type(data) is int:
+        return data
+    if data == KEY:
+        return KEY
+    [(name, value)] = dict(data).items()
+    return Option(str(name), from_json(value))
+
+
+class CallScanner:
+    """Collects the field from the chunks of a file, by the line of each invocation. The engine skips it."""
+
+    def __init__(self) -> None:
+        self.calls: list[WatchedCall] = []
+        """The distinct ones."""
+        self._numbers: dict[str, int] = {}
+        self._lines, self._indices = array("q"), array("i")
+        self._pending: dict[str, tuple[int, dict[str, Any]]] = {}
+        """For each process, the position and the field of its latest invocation that had one."""
+        self._line = 0
+        self._rest = bytearray()
+
+    def scan(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
+        """Yield the chunks unchanged, and scan them. Raises HistoryError if a field is malformed."""
+        for chunk in chunks:
+            yield chunk
+            self._feed(chunk)
+        self._feed(b"\n")
+
+    def _feed(self, chunk: bytes) -> None:
+        self._rest += chunk
+        if b"\n" not in chunk:
+            return
+        *lines, self._rest = self._rest.split(b"\n")
+        for number, line in enumerate(lines, self._line + 1):
+            if _MARKER in line:
+                self._scan_line(line, number)
+        self._line += len(lines)
+
+    def _scan_line(self, line: bytearray, number: int) -> None:
+        try:
+            record = json.loads(line)
+        except (ValueError, RecursionError):
+            return  # the engine reports it, unless it is an incomplete last line
+        if not isinstance(record, dict) or FIELD not in record or "dscheck" in record:
+            return
+        process, data = repr(record.get("process")), record[FIELD]
+        try:
+            if "call" in record or record.get("type") == "invoke":
+                self._pending[process] = len(self._lines), data
+                self._indices.append(self._intern(data))
+                self._lines.append(number)
+            else:
+                position, invocation = self._pending.pop(process)
+                self._indices[position] = self._intern(invocation | data)
+        except (ValueError, TypeError, KeyError, ArithmeticError, RecursionError):
+            problem = f"the field {FIELD} is malformed: {json.dumps(data)}"
+            raise HistoryError(problem, line=number, fix="record the history again") from None
+
+    def _intern(self, data: Any) -> int:
+        if (text := repr(data)) not in self._numbers:
+            self.calls.append(WatchedCall.from_json(data))
+            self._numbers[text] = len(self.calls) - 1
+        return self._numbers[text]
+
+    def select(self, lines: npt.NDArray[np.int64]) -> dict[int, WatchedCall]:
+        """Return the calls that were invoked in these lines, by the index of the line."""
+        if not self._lines:
+            return {}
+        known = np.frombuffer(self._lines, np.int64)
+        positions = np.searchsorted(known, lines).clip(max=len(known) - 1)
+        rows = np.flatnonzero(known[positions] == lines).tolist()
+        return {row: self.calls[self._indices[positions[row]]] for row in rows}
+
+
+def iter_watched(history: History) -> Iterator[tuple[int, WatchedCall]]:
+    """Yield the rows that have details, with them."""
+    if history.watched is not None:
+        yield from ((row, call) for row, call in enumerate(history.watched.tolist()) if call)
+
+
+def with_watched(history: History, calls: Mapping[int, WatchedCall]) -> History:
+    """Add the details of these rows. An error that a row has already is kept."""
+    if not calls:
+        return history
+    column = np.full(len(history), None, object) if history.watched is None else history.watched.copy()
+    for row, call in calls.items():
+        column[row] = replace(call, error=column[row].error) if column[row] else call
+    return map_readings(history, lambda one: replace(one, watched=column))
+
+
+def map_readings(history: History, change: Callable[[History], History]) -> History:
+    """Apply a change to the history, and to its alternative readings."""
+    readings = history.other_readings
+    if readings is not None:
+        readings = replace(readings, histories=tuple(map(change, readings.histories)))
+    return replace(change(history), other_readings=readings)
+
+
+def with_all_arguments(history: History) -> History:
+    """Return the history in which each argument but one named `key` is a part of the operation's argument."""
+    keys, arguments, results = history.key.copy(), history.argument.copy(), history.result.copy()
+    code, value = history.values.code, history.values.value
+    for row, call in iter_watched(history):
+        arguments[row] = code(call.restore_argument(value(int(keys[row])), value(int(arguments[row]))))
+        if KEY in call.arguments:
+            keys[row] = NIL
+        if call.result and history.outcome[row] == OK:
+            results[row] = code(call.result[0])
+    return replace(history, key=keys, argument=arguments, result=results)
