@@ -159,6 +159,19 @@ def test_the_checkers_are_independent() -> None:
     )
 
 
+@pytest.mark.slow
+def test_no_string_with_a_join_lacks_its_f() -> None:
+    """RUF027 finds a missing `f`, but not if the braces have a method call."""
+    assert_no_violations(
+        [
+            format_location(path, node.lineno)
+            for path in list_modules().values()
+            for node in ast.walk(parse_file(path))
+            if isinstance(node, ast.Constant) and re.search(r"\{'[^']*'\.join\(", str(node.value))
+        ]
+    )
+
+
 def test_modules_have_docstrings() -> None:
     start = re.compile(r'(#.*\n|\n)*r?"""\s*[^\s"]')
     texts = {path: path.read_text("utf-8") for path in list_modules().values()}
