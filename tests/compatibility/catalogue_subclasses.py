@@ -30,7 +30,7 @@ def list_methods(model):
         for member in vars(base).items()
     )
     return {
-        name: ", ".join(inspect.signature(value).parameters)
+        name: ", ".join(str(one).partition(":")[0] for one in inspect.signature(value).parameters.values())
         for name, value in members
         if inspect.isfunction(value) and kinds.get(name, "action") in ("action", "receive")
     }
@@ -69,6 +69,7 @@ def write(release):
             model = model_class(name)
             methods = list_methods(model)
             result, called = search(define(name, methods, folder))
+            assert result.finding is None, str(result)
             records[name] = {
                 "methods": methods,
                 "called": " ".join(called),

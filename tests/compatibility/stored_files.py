@@ -39,9 +39,9 @@ _COMMANDS = [
     "explore two_phase_commit --states 100 --every 0.000001 --disk . --checkpoint checkpoint-disk",
     "mutate ./lamp.py:Lamp --workers 1 --json mutation.json",
     "follow ./lamp.py:Lamp {inputs}/lamp.jsonl --json validation.json",
-    "explore ./variants.py:CountsCampaigns --nodes 2 --states 500 --every 0.000001 "
+    "explore {inputs}/variants.py:CountsCampaigns --nodes 2 --states 500 --every 0.000001 "
     "--checkpoint checkpoint-variant",
-    "explore ./variants.py:ProcessesDuplicates --json result-variant.json",
+    "explore {inputs}/variants.py:ProcessesDuplicates --json result-variant.json",
     "sweep ./lamp.py:Lamp --most 3,4 --into sweep",
     "record sqlite --for 0.2 --rate 50 --clients 2 --into run --verify",
 ]
@@ -54,12 +54,12 @@ def write(folder: Path) -> None:
     if "eventually" not in dscheck.__all__:  # 2658974
         model = model.partition("\n\nclass Flickers")[0].replace(" eventually,", "")
     (folder / "lamp.py").write_text(model, "utf-8")
-    shutil.copy(INPUTS / "variants.py", folder)
     with chdir(folder):
         for command in _COMMANDS:
             done = run(*(word.format(inputs=INPUTS) for word in command.split()))
             if done.exit_code not in (0, 1, 3) and "Raises" not in command:
                 print(f"exit code {done.exit_code}: {command}")
+    shutil.copy(INPUTS / "variants.py", folder)  # only now: a sweep depends on the files beside its model
     shutil.rmtree(folder / "__pycache__", ignore_errors=True)
     for file in folder.rglob("*.json"):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
@@ -76,8 +76,7 @@ def answers(folder: Path) -> dict[str, Any]:
 def answer(path: Path) -> Any:
     """Open a copy of a stored file with the command that reads it, or that wrote it if none reads it."""
     with TemporaryDirectory() as folder, chdir(folder):
-        for model in path.parent.glob("*.py"):
-            shutil.copy(model, ".")
+        shutil.copy(path.with_name("variants.py" if "variant" in path.name else "lamp.py"), ".")
         (shutil.copytree if path.is_dir() else shutil.copy)(path, path.name)
         match path.name.partition("-")[0].removesuffix(".json"):
             case "history" | "run":

@@ -60,6 +60,7 @@ def model_with(flag: str, default: object = 1) -> str:
 
 
 def result_of(*arguments: object) -> dict:
+    Path("out.json").unlink(missing_ok=True)  # it may be the output of another command
     done = dscheck(*arguments, "--json", "out.json")
     assert done.exit_code in (0, 1, 3), done.output
     return json.loads(Path("out.json").read_bytes())

@@ -140,3 +140,10 @@ def test_a_new_counterexample_replays_against_its_revision(revision):
     outcome = replay(saved, RemembersInMemory())
     assert (outcome.verdict, outcome.differences) == (Verdict.VIOLATED, ())
     assert (NOTE in str(outcome)) == (revision == 1)
+
+
+def test_an_old_counterexample_is_followed_in_its_revision(old_counterexample):
+    mutant = ("idempotent_receiver", "--mutant", "RemembersInMemory")
+    done = dscheck("follow", *mutant, old_counterexample, "--property", "nothing_lost")
+    assert (done.exit_code, NOTE in done.output) == (0, True), done.output
+    assert "violates nothing_twice" in dscheck("follow", *mutant, old_counterexample).output

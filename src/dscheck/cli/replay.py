@@ -9,12 +9,13 @@ import click
 
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.revisions import find_uncorrected
 from dscheck.checker.traces.regression import generate_test
 from dscheck.checker.traces.replay import (
     SAVE_AGAIN_HINT,
     SAVED_SHAPE,
     Replay,
-    find_saved_revision,
+    read_saved_revision,
     replay_saved,
 )
 from dscheck.checker.traces.terminal import format_replay
@@ -68,7 +69,7 @@ def replay(
         outcome = replay_saved(saved, model_class(**origin["params"]), file)
     _outputs.write(outcome, output_files)
     if as_test:
-        _print_test(saved, outcome, find_saved_revision(saved, model_class))
+        _print_test(saved, outcome, find_uncorrected(model_class, read_saved_revision(saved)))
         return
     if step:
         step_through(outcome)

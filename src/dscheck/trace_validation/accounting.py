@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
+from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.search.accounting import find_revision_omissions
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
 from dscheck.trace_validation.matching import abridge
@@ -41,6 +43,7 @@ def build_account(
         _name_all("variable", uncompared, "never compared"),
         _name_all("message field", list(_iter_uncompared_fields(interpreter)), "never compared"),
         _name_all("property", unchecked, "not checked"),
+        *find_revision_omissions(model),
     ]
     checked = [Exercise("event", explained)]
     if properties:
@@ -50,10 +53,13 @@ def build_account(
     for name, where in interpreter.assigned.items():
         assigned.setdefault(where, []).append(name)
     trusted = ", ".join(f"{', '.join(assigned[where])} (until {where})" for where in sorted(assigned))
+    assumptions = [f"values taken from the log: {trusted}"] if assigned else []
+    if note := describe_former_revision(type(model)):
+        assumptions.append(note)
     return Account(
         left_out=tuple(omission for omission in omissions if omission.count),
         exercised=tuple(checked) if explained else (),
-        assumptions=(f"values taken from the log: {trusted}",) * bool(assigned),
+        assumptions=tuple(assumptions),
         untested=() if taken else (Doubt("the log shows no step of the model", remedy),),
     )
 

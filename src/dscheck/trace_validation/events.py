@@ -10,6 +10,7 @@ from inspect import signature
 from itertools import chain, takewhile
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from dscheck.checker.notation.revisions import find_uncorrected
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
@@ -42,11 +43,11 @@ class Event(NamedTuple):
 
 
 class Restart(Exception):  # noqa: N818 - it is control flow
-    """The log needs a model with other parameters."""
+    """The log needs a model with other parameters, or a saved trace needs a former revision of it."""
 
-    def __init__(self, params: dict[str, Any], where: Location) -> None:
+    def __init__(self, params: dict[str, Any], where: Location, revision: int | None = None) -> None:
         super().__init__()
-        self.params, self.where = params, where
+        self.params, self.where, self.revision = params, where, revision
 
 
 def find_mapping(model: type[Model]) -> Callable[..., Any] | None:
@@ -125,6 +126,8 @@ class EventReader:
     def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
         result: Any
         if type(record) is TraceRecord:
+            if revision := find_uncorrected(type(self._model), record.revision):
+                raise Restart({}, where, revision)
             result = read_trace_record(self._model, self._interpreter.variables, record)
         else:
             result = self._map(record)

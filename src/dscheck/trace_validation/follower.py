@@ -7,6 +7,8 @@ from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.model import with_revision
+from dscheck.checker.notation.revisions import list_missing_properties
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget
@@ -38,6 +40,9 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             result = _follow_with(model, request, budget)
         except Restart as restart:
             try:
+                if restart.revision is not None:
+                    model, request = _use_revision(model, request, restart.revision)
+                    continue
                 model = type(model)(**{**model.params, **restart.params})
                 if model.params in tried or len(tried) > _MAX_RESTARTS:
                     raise LogError(f"the log asks for {quote(restart.params)}, but earlier for other values")
@@ -50,6 +55,13 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             Guess(name, str(value)) for name, value in model.params.items() if value != original[name]
         )
         return replace(result, account=Account(guesses=guesses) + result.account, seconds=budget.elapsed())
+
+
+def _use_revision(model: Model, request: Request, revision: int) -> tuple[Model, Request]:
+    """Return the model in a former revision, and the request without the properties that it lacks."""
+    former = with_revision(model, revision)
+    missing = list_missing_properties(type(former))
+    return former, replace(request, properties=[name for name in request.properties if name not in missing])
 
 
 def _scan(attempt: Attempt) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
-from dscheck.checker.traces.replay import read_saved_trace
+from dscheck.checker.traces.replay import read_saved_revision, read_saved_trace
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.trace_validation.interpreter import SavedStep
 from dscheck.trace_validation.readings import LogError, Start
@@ -27,13 +27,16 @@ class TraceRecord(NamedTuple):
     variables: Mapping[str, str]
     in_flight: frozenset[str]
     params: Mapping[str, Any]
+    revision: int | None = None
+    """That of the catalogue model, when the trace was saved."""
 
 
 def list_saved_records(saved: Mapping[str, Any], source: str) -> Iterator[tuple[int, TraceRecord]]:
     """Yield the records of a saved result. Each has the number of its step."""
     trace, _ = read_saved_trace(saved, source)
-    params = saved["model"].get("params") if isinstance(saved.get("model"), dict) else None
-    return enumerate(list_trace_records(trace, params if isinstance(params, dict) else {}))
+    params, revision = saved.get("model", {}).get("params"), read_saved_revision(saved)
+    records = list_trace_records(trace, params if isinstance(params, dict) else {})
+    return enumerate(record._replace(revision=revision) for record in records)
 
 
 def list_trace_records(trace: Trace, params: Mapping[str, Any]) -> Iterator[TraceRecord]:

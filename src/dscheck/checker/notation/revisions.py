@@ -11,7 +11,7 @@ from functools import cache
 from importlib import import_module
 from inspect import isfunction
 from types import CodeType
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar, cast
 
 from dscheck.checker.notation.annotations import copy_local_names
 from dscheck.checker.notation.marks import declared_in, mark_of
@@ -35,7 +35,9 @@ class Change(NamedTuple):
     advisory: str = ""
     """New properties that describe the catalogue's implementation, which a correct subclass may replace."""
     correction: str = ""
-    """How its parameters, variables, steps or earlier properties changed. A module of mixins undoes that."""
+    """How its parameters, variables, steps or earlier properties changed."""
+    undone_by: str = ""
+    """The module with the mixins that undo the correction."""
 
     @property
     def new_properties(self) -> list[str]:
@@ -55,10 +57,8 @@ class _ModelChange(NamedTuple):
 
     def list_mixins(self, cls: type) -> list[type]:
         """Return the subclass of `cls` that undoes this change, if there is one."""
-        name = f"{_TABLE}.{self.model}_{self.revision}"
-        members = vars(import_module(name)).values() if self.change.correction else ()
-        classes = (member for member in members if isinstance(member, type) and member.__module__ == name)
-        return [mixin for mixin in classes if mixin.__bases__[0] is cls]
+        mixins = import_module(f"{_TABLE}.{self.change.undone_by}").MIXINS if self.change.undone_by else ()
+        return [mixin for mixin in mixins if mixin.__bases__[0] is cls]
 
     def list_new_names(self, cls: type) -> list[str]:
         """Return the members that this change added to the body of `cls`."""
@@ -115,7 +115,8 @@ def at_revision(model: _Class, revision: int) -> _Class:
         raise ModelError(f"at_revision({model!r}, ...): pass a catalogue model's class, or a subclass of one")
     if type(revision) is not int or not 1 <= revision <= current:
         raise ModelError(f"{model.__name__} has no revision {revision!r}; its latest is {current}")
-    return _undo(model, revision, tuple(one for one in _list_applied(model) if one.revision >= revision))
+    later = tuple(one for one in _list_applied(model) if one.revision >= revision)
+    return cast(_Class, _undo(model, revision, later))
 
 
 def match_revision(node: _Class, model: type) -> _Class:
@@ -123,7 +124,7 @@ def match_revision(node: _Class, model: type) -> _Class:
     revision = getattr(model, _REVISION, None)
     if revision is None or getattr(node, _REVISION, None) == revision:
         return node
-    return _undo(node, revision, tuple(_list_undone(model)))
+    return cast(_Class, _undo(node, revision, tuple(_list_undone(model))))
 
 
 @cache
@@ -140,14 +141,15 @@ def _undo(cls: Any, revision: int, changes: tuple[_ModelChange, ...]) -> Any:
     return former
 
 
-def has_corrections_after(model: type, revision: int) -> bool:
-    """Return whether a change since this revision did more than add properties."""
-    return any(one.change.correction for one in _list_applied(model) if one.revision >= revision)
+def find_uncorrected(model: type, revision: int | None) -> int | None:
+    """Return the revision of a saved trace if it needs it: a later change did more than add properties."""
+    later = (one for one in _list_applied(model) if revision is not None and one.revision >= revision)
+    return revision if any(one.change.correction for one in later) else None
 
 
 def list_missing_properties(model: type) -> list[str]:
     """Return the properties that only later revisions have."""
-    return [name for one in _list_undone(model) for name in one.change.new_properties]
+    return list(dict.fromkeys(name for one in _list_undone(model) for name in one.change.new_properties))
 
 
 def describe_former_revision(model: type) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -19,7 +19,7 @@ from dscheck.checker.search.checkpoint import (
     storage_options,
 )
 from dscheck.checker.search.counterexample import build_counterexample
-from dscheck.checker.search.coverage import collect_goals, count_actions, measure_coverage
+from dscheck.checker.search.coverage import Goal, collect_goals, count_actions, measure_coverage
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.growth import find_growing
 from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
@@ -251,14 +251,12 @@ class Exploration:
         store = report if isinstance(report, SymbolicReport) else self._search
         assert store is not None
         goals = collect_goals(system, store, report, request.properties)
-        advisory = list_advisory(system.model, request)
-        missed = [goal.name for goal in goals if not goal.reached and goal.name not in advisory]
         trace, finding, is_unminimized = self._build_counterexample(report)
         if liveness is not None and liveness.finding is not None:
             trace, finding = liveness.trace, liveness.finding
         is_unminimized |= liveness is not None and liveness.has_untraced_violation
-        if finding is None and missed and stop == "exhausted":
-            finding = Finding("sometimes", missed[0])
+        if finding is None and stop == "exhausted":
+            finding = self._find_missed_goal(goals)
         properties = list_checked_properties(system, request.properties)
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
         states = None if request.walks is not None else store
@@ -310,6 +308,12 @@ class Exploration:
             graph=graph,
         )
         return _add_verdict(system, result)
+
+    def _find_missed_goal(self, goals: Iterable[Goal]) -> Finding | None:
+        """Return the first goal that was not reached. An advisory one only gets a warning."""
+        advisory = list_advisory(self._model, self._request)
+        missed = (goal.name for goal in goals if not goal.reached and goal.name not in advisory)
+        return next((Finding("sometimes", name) for name in missed), None)
 
     def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         if self._search is None or self._request.walks is not None or not isinstance(report, Report):

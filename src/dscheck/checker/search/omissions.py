@@ -24,7 +24,9 @@ def list_advisory(model: Model, request: Request) -> list[str]:
 
 def find_failed(finding: Finding | None, names: Collection[str]) -> str | None:
     """Return the one of these properties that is violated or has raised an exception."""
-    name = finding and finding.name.partition("(")[0]  # an exception has the label of the instance
+    if finding is None:
+        return None
+    name = finding.name.partition("(")[0]  # an exception has the label of the instance
     return name if name in names else None
 
 

@@ -170,4 +170,5 @@ def _choose_result(
     others += [f"{runner.engine} was undecided" for runner in finished if runner is not winner]
     outcome = "was first" if winner.is_conclusive else "covered more, but both are undecided"
     summary = "; ".join([f"{winner.engine} {outcome}", *others])
+    request = replace(winner.result.request, engine=request.engine, layers=request.layers)
     return replace(winner.result, request=request, race=summary)

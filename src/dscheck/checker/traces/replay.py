@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision, has_corrections_after
+from dscheck.checker.notation.revisions import describe_former_revision, find_uncorrected
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.finding import Finding
@@ -52,6 +52,8 @@ SAVED_SHAPE: Final = {
     "request?": {"properties?": ([str], None)},
 }
 """The shape of the part of a saved result that a replay uses."""
+_RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
+"""The latest revision in each release whose results do not name theirs."""
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
 
 
@@ -126,22 +128,15 @@ def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Repl
     """As `replay`; errors name `source` as the origin of the data."""
     trace, finding = read_saved_trace(saved, source)
     selected = saved.get("request", {}).get("properties")
-    model = restore_revision(saved, model)
+    if revision := find_uncorrected(type(model), read_saved_revision(saved)):
+        model = with_revision(model, revision)
     return _Replayer(model, trace, finding, None if selected is None else set(selected)).run()
 
 
-def find_saved_revision(saved: Mapping[str, Any], model: type[Model]) -> int | None:
-    """Return the revision that a result was saved with, if the model has been corrected since."""
-    revision = saved.get("model", {}).get("revision")
-    if revision is None:  # the first two releases did not write it
-        revision = {"0.1.0": 1, "0.2.0": 2}.get(str(saved.get("dscheck")))
-    return revision if revision is not None and has_corrections_after(model, revision) else None
-
-
-def restore_revision(saved: Mapping[str, Any], model: Model) -> Model:
-    """Return the model as it was when a result was saved."""
-    revision = find_saved_revision(saved, type(model))
-    return model if revision is None else with_revision(model, revision)
+def read_saved_revision(saved: Mapping[str, Any]) -> int | None:
+    """Return the revision of the catalogue model that a result was saved with, if there was one."""
+    revision: int | None = saved.get("model", {}).get("revision")
+    return revision or _RELEASED_REVISIONS.get(str(saved.get("dscheck")))
 
 
 def read_saved_trace(saved: Mapping[str, Any], source: object) -> tuple[Trace, Finding]:

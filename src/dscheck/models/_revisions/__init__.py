@@ -2,7 +2,8 @@
 
 A released model never changes in place: a change makes a new revision, and the former one stays available for
 stored files and subclasses. To make one, append a `Change` to the model's entry. If it does more than add
-properties, also write the module `MODEL_N.py`, with subclasses that restore revision N.
+properties, also write a module `MODEL_N.py` whose `MIXINS` restore revision N. Each of these is a subclass of
+the model, a mutant or a node class.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
         Change(
             advisory="within_window",
             correction="its network loses and duplicates messages, and the sender retries",
+            undone_by="idempotent_receiver_1",
         ),
     ),
     "isolation": (Change(required="serializable reads_a_snapshot", advisory="reads_a_commit"),),
@@ -45,7 +47,9 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
     "quorum_register": (Change(advisory="propagates"),),
     "raft": (
         Change(
-            advisory="follower_commits changes_leader", correction="its properties cover the history of a run"
+            advisory="follower_commits changes_leader",
+            correction="its properties cover the history of a run",
+            undone_by="raft_1",
         ),
     ),
     "raft_membership": (
@@ -53,6 +57,7 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
             required="state_machine_safety members_are_distinct election_safety",
             advisory="adds_a_server",
             correction="nothing_lost covers the leader of the commit's own term",
+            undone_by="raft_membership_1",
         ),
     ),
     "raft_prevote": (
@@ -71,18 +76,24 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
         Change(
             advisory="lists_only_commits outcome_is_final collects_an_orphan terminates",
             correction="a job need not fail",
+            undone_by="table_format_commit_1",
         ),
     ),
     "three_phase_commit": (Change(required="validity non_blocking"),),
     "transactional_outbox": (Change(advisory="outbox_drains"),),
     "truetime_commit_wait": (
-        Change(advisory="run_in_sequence", correction="commit wait was one tick too short"),
+        Change(
+            advisory="run_in_sequence",
+            correction="commit wait was one tick too short",
+            undone_by="truetime_commit_wait_1",
+        ),
     ),
     "url_frontier": (Change(advisory="stored_once"),),
     "viewstamped_replication": (
         Change(
             advisory="normal_in_its_view append_only commits_without follows_a_new_view recovers",
             correction="nothing_lost covers backups, and the view of the commit",
+            undone_by="viewstamped_replication_1",
         ),
     ),
     "webhook_delivery": (Change(advisory="all_acknowledged"),),

@@ -10,3 +10,6 @@ class IdempotentReceiver1(IdempotentReceiver):
     network = "persistent"
 
     losses = duplicates = resend = ABSENT
+
+
+MIXINS = (IdempotentReceiver1,)

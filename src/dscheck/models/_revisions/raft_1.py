@@ -72,3 +72,6 @@ class Raft1(Raft):
 
     def state_machine_safety(self, a: Server, b: Server) -> bool:
         return a is b or all(x == y for x, y in zip(a.committed, b.committed, strict=False))
+
+
+MIXINS = (Server1, Raft1)

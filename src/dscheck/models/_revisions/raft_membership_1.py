@@ -9,3 +9,6 @@ class RaftMembership1(RaftMembership):
     def nothing_lost(self, s: Server) -> bool:
         is_later = s.leads and s.term > self.committed[-1].term
         return not is_later or s.log[: len(self.committed)] == self.committed
+
+
+MIXINS = (RaftMembership1,)

@@ -10,3 +10,6 @@ class TableFormatCommit1(TableFormatCommit):
     @action
     def fail(self, j: Job) -> None:
         super().fail(j)
+
+
+MIXINS = (TableFormatCommit1,)

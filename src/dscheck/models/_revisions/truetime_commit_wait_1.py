@@ -24,3 +24,6 @@ class TruetimeCommitWait1(TruetimeCommitWait):
 class WaitsByItsOwnClock1(WaitsByItsOwnClock):
     def is_past(self, t: Transaction, time: int) -> bool:
         return self.clock(t) >= time
+
+
+MIXINS = (TruetimeCommitWait1, WaitsByItsOwnClock1)

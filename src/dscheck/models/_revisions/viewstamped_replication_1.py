@@ -10,3 +10,6 @@ class ViewstampedReplication1(ViewstampedReplication):
     def nothing_lost(self, r: Replica) -> bool:
         leads = r.status == "normal" and r is self.primary(r.view) and r.view > self.told_in
         return not leads or r.log[: len(self.committed)] == self.committed
+
+
+MIXINS = (ViewstampedReplication1,)
