@@ -62,13 +62,21 @@ def test_resumes_from_a_journal_truncated_anywhere(
         assert search_with_checkpoint(tmp_path, model, **options) == expected, fraction
 
 
+def choose_depth(program: Program) -> int:
+    """Return the greatest depth up to 4 within which the model is small, since some are very large."""
+    for depth in (4, 3, 2):
+        if explore(build(program), depth=depth, states=500, deadlock=program.deadlock).stop != "states":
+            return depth
+    return 1
+
+
 @pytest.mark.slow
 @settings(
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large], max_examples=scale_count(100)
 )
 @given(programs(), st.floats(0, 1), st.sampled_from(DIRECT_MODES))
 def test_random_models_resume_with_the_same_result(program: Program, fraction: float, direct: str) -> None:
-    options = {"depth": 4, "deadlock": program.deadlock, "direct": direct}
+    options = {"depth": choose_depth(program), "deadlock": program.deadlock, "direct": direct}
     expected = without_measurements(explore(build(program), **options))
     with TemporaryDirectory() as folder:
         assert search_with_checkpoint(Path(folder), build(program), **options) == expected

@@ -21,7 +21,7 @@ from differential.strategies import programs
 from dscheck import Model, Node, action, explore, require, var
 from dscheck.checker.search.checkpoint import CheckpointError, storage_options
 from sampling import scale_count
-from search.test_checkpoint import SEARCHES, truncate_journal
+from search.test_checkpoint import SEARCHES, choose_depth, truncate_journal
 
 
 def search_on_disk(recent: int, folder: Path, model: Model | str, **options: Any) -> dict[str, Any]:
@@ -61,7 +61,7 @@ def test_a_search_on_disk_matches_one_in_memory(model: str, options: dict[str, A
 def test_random_models_match_on_disk_and_after_resume(
     program: Program, recent: int, fraction: float, direct: str
 ) -> None:
-    options = {"depth": 4, "deadlock": program.deadlock, "direct": direct}
+    options = {"depth": choose_depth(program), "deadlock": program.deadlock, "direct": direct}
     expected = search_in_memory(build(program), **options)
     with TemporaryDirectory() as folder:
         saved, spill = Path(folder) / "kept", Path(folder) / "rest"

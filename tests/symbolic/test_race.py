@@ -173,6 +173,7 @@ def test_ctrl_c_twice_while_the_model_loops(monkeypatch: pytest.MonkeyPatch) -> 
             thread.join()  # a thread that was left in the loop would never end
 
 
+@pytest.mark.slow
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_the_time_limit_stops_a_model_that_loops(engine: Engine) -> None:
@@ -186,6 +187,7 @@ class Hasty(Endless):
         return False
 
 
+@pytest.mark.slow
 def test_a_verdict_does_not_wait_for_a_looping_action() -> None:
     assert explore(Hasty(), engine="auto").verdict is Verdict.VIOLATED
 
