@@ -392,3 +392,13 @@ def test_a_thread_test_gives_its_specification_the_optional_arguments():
     run(is_correct=True)
     with pytest.raises(AssertionError, match="not linearizable"):
         run(is_correct=False)
+
+
+@pytest.mark.parametrize(("option", "verdict"), [({"ttl": 5}, "violated"), ({"region": "us"}, "undecided")])
+def test_an_expiry_does_not_excuse_a_stale_read(option, verdict):
+    recorder, store = Recorder(), Store()
+    watched = recorder.watch(store)
+    watched.put("x", 1, **option), watched.put("x", 2, **option)
+    store.values["x"] = 1
+    watched.get("x")
+    assert str(verify(recorder.history).verdict) == verdict

@@ -16,7 +16,7 @@ from dscheck.consistency.queue_status import drop_status_calls, find_cleared_key
 from dscheck.consistency.vacuity import build_call
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
-from dscheck.histories.options import without_options
+from dscheck.histories.options import Excuse, mark_excused, without_options
 from dscheck.histories.watched_calls import iter_watched, with_all_arguments
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.specification import REFUSED, Specification
@@ -27,8 +27,8 @@ _UNLIKELY_RESULT: Final = "a result that no call returns"
 
 class Interpretation(NamedTuple):
     history: History
-    excuses: Mapping[int, str]
-    """By the code of a key: something that was left out, and could explain a violation there."""
+    excuses: Mapping[int, Excuse]
+    """By the code of a key."""
 
 
 def is_own(model: str | Specification | None) -> bool:
@@ -55,7 +55,7 @@ def leave_out_extras(
         all_arguments: keep the options of watched calls, as a part of their argument.
     """
     functions = model.functions if isinstance(model, Specification) else ()
-    excuses: dict[int, str] = {}
+    excuses: dict[int, Excuse] = {}
     if history.watched is not None:
         history = _restore_method_names(history, functions if is_own(model) else ())
         shown = with_all_arguments(history) if all_arguments else history
@@ -67,7 +67,9 @@ def leave_out_extras(
             history, excuses = without_options(history, starts_empty=_starts_empty(history, model))
     kept = drop_status_calls(history, functions)
     if kept is not history and "empty" not in functions:
-        excuses |= dict.fromkeys(find_cleared_keys(history), "a call of empty, which may clear the queue")
+        excuses |= dict.fromkeys(
+            find_cleared_keys(history), Excuse("a call of empty, which may clear the queue")
+        )
     return Interpretation(kept, excuses)
 
 
@@ -114,7 +116,7 @@ def excuse_violations(
     *,
     is_keyed: bool,
 ) -> list[LevelResult]:
-    """Keep only the violations that remain without the keys that have an excuse; the others are undecided.
+    """Keep only the violations that remain without the excused operations; the others are undecided.
 
     Args:
         check: checks another history at the same levels.
@@ -125,11 +127,11 @@ def excuse_violations(
         return results
     if all(result.verdict is not Verdict.VIOLATED for result in results):
         return results
-    excused = np.isin(history.key, list(excuses)) | (not is_keyed)
+    excused = mark_excused(history, excuses) | (not is_keyed)
     rest = replace(history, outcome=np.where(excused, np.uint8(FAIL), history.outcome))
     rechecked = () if excused.all() else check(rest)
     remaining = {result.level: result for result in rechecked if result.verdict is Verdict.VIOLATED}
-    reason = f"{EXCUSED} {next(iter(excuses.values()))}"
+    reason = f"{EXCUSED} {next(iter(excuses.values())).cause}"
     return [
         replace(remaining.get(result.level) or undecided_if_violated(result, reason), account=result.account)
         if result.verdict is Verdict.VIOLATED

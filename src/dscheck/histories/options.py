@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
+from collections.abc import Mapping
 from dataclasses import replace
 from enum import Enum
 from functools import cache
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -26,25 +27,32 @@ class Effect(Enum):
     """What an option may do to a call. The value is the reason in the account."""
 
     NONE = "no effect on the data"
+    EXPIRES = "checked as if nothing expires"
     RELAXES = "checked as if it had no effect"
-    """It may permit more, such as an expiry or a stale read."""
+    """It may permit more, such as a stale read."""
     DEFAULT = "a result that equals it may mean that nothing was found"
     CONDITION = "the write counts only if its condition was true"
     UNKNOWN = "its effect is unknown"
 
 
+class Excuse(NamedTuple):
+    """Something that was left out, and could explain a violation on a key."""
+
+    cause: str
+    is_expiry: bool = False
+    """Whether it can only make the key disappear."""
+
+
 _HARMLESS: Final = re.compile(
     r"\b(timeout|deadline|block|blocking|wait|nowait|retry|retries|attempts|backoff|trace|span|log|logger"
-    r"|verbose|debug|callback|loop|ctx|context|compress)\b"
+    r"|verbose|debug|callback|loop|ctx|context|compress|comment|description)\b"
 )
 _GUARANTEE: Final = re.compile(
     r"\b(sync|fsync|flush|durable|persist|persistent|consistent|consistency|linearizable|quorum|strong)\b"
 )
 """Harmless if the option is True; another value may ask for less."""
-_RELAXING: Final = re.compile(
-    r"\b(ttl|ex|px|exat|pxat|expire|expires|expiry|expiration|exptime|age|lease|stale|cache|cached|noreply"
-    r"|serializable|replica|request id)\b"
-)
+_EXPIRY: Final = re.compile(r"\b(ttl|ex|px|exat|pxat|expire|expires|expiry|expiration|exptime|lease)\b")
+_RELAXING: Final = re.compile(r"\b(age|stale|cache|cached|noreply|serializable|replica|request id)\b")
 _NEEDS_PRESENCE: Final = {
     **dict.fromkeys(("nx", "if_absent", "if_not_exists"), False),
     **dict.fromkeys(("xx", "if_exists", "prev_exist"), True),
@@ -73,6 +81,8 @@ def _classify(option: Option) -> Effect:
         return Effect.DEFAULT
     if name in _NEEDS_PRESENCE and (value or name != "prev_exist"):
         return Effect.CONDITION if value else Effect.NONE
+    if _EXPIRY.search(words):
+        return Effect.EXPIRES
     if _RELAXING.search(words):
         return Effect.RELAXES
     if _GUARANTEE.search(words):
@@ -80,7 +90,7 @@ def _classify(option: Option) -> Effect:
     return Effect.NONE if _HARMLESS.search(words) else Effect.UNKNOWN
 
 
-def without_options(history: History, *, starts_empty: bool) -> tuple[History, dict[int, str]]:
+def without_options(history: History, *, starts_empty: bool) -> tuple[History, dict[int, Excuse]]:
     """List the options as left out, and decide what conditional writes and reads with a default did.
 
     Args:
@@ -92,13 +102,19 @@ def without_options(history: History, *, starts_empty: bool) -> tuple[History, d
     classify = cache(classify_options)
     effects = {row: classify(call) for row, call in iter_watched(history)}
     resolved, unclear = _resolve_outcomes(history, effects, starts_empty=starts_empty)
-    counts, excuses = Counter[tuple[str, Effect]](), dict[int, str]()
+    counts, excuses = Counter[tuple[str, Effect]](), dict[int, Excuse]()
+    keys = history.key.tolist()
+    beyond_expiry = {
+        keys[row] for row in effects if set(effects[row].values()) - {Effect.NONE, Effect.EXPIRES}
+    }
     for row, options in effects.items():
         for name, effect in options.items() if history.outcome[row] != FAIL else ():
             known = Effect.UNKNOWN if effect is Effect.CONDITION and row in unclear else effect
             counts[name, known] += 1
-            if effect in (Effect.RELAXES, Effect.UNKNOWN):
-                excuses.setdefault(int(history.key[row]), f"the option {name}, which was left out")
+            if effect in (Effect.EXPIRES, Effect.RELAXES, Effect.UNKNOWN):
+                excuses[keys[row]] = Excuse(
+                    f"the option {name}, which was left out", keys[row] not in beyond_expiry
+                )
     left_out = tuple(
         Omission(
             f"{plural(count, 'use')} of the option {name}",
@@ -110,6 +126,19 @@ def without_options(history: History, *, starts_empty: bool) -> tuple[History, d
         for (name, effect), count in counts.items()
     )
     return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), excuses
+
+
+def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray[np.bool_]:
+    """Return the operations on the keys that have an excuse.
+
+    If a key is only written, read and deleted, an expiry excuses only the reads that found no written value.
+    """
+    excused = np.isin(history.key, list(excuses))
+    puts, reads = history.calls(*_PUTS), history.calls("read", "get", "load")
+    is_other = ~(puts | reads | history.calls(*_DELETES))
+    keys = {key for key, excuse in excuses.items() if excuse.is_expiry} - set(history.key[is_other].tolist())
+    found_nothing = reads & ((history.result == NIL) | ~np.isin(history.result, history.argument[puts]))
+    return excused & (found_nothing | ~np.isin(history.key, list(keys)))
 
 
 def _resolve_outcomes(
