@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import json
 import queue
+import random
 import threading
 from contextlib import suppress
 
@@ -16,6 +17,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.histories.writing import write
 from dscheck.specifications.specification import REFUSED
 from dscheck.testing import example, linearizable
+from sampling import scale_count
 
 
 @pytest.fixture(params=["memory", "file", "converted", "merged"])
@@ -402,3 +404,33 @@ def test_an_expiry_does_not_excuse_a_stale_read(option, verdict):
     store.values["x"] = 1
     watched.get("x")
     assert str(verify(recorder.history).verdict) == verdict
+
+
+def generate_correct_calls(rng):
+    """Yield overlapping calls of a correct store, each of which takes effect at a multiple of 10."""
+    state = None
+    for index in range(8):
+        line = {"process": index, "f": rng.choice(["put", "put", "get", "get", "delete"]), "key": "x"}
+        line |= {"call": 100 + 10 * index - rng.choice([1, 1, 25]), "return": 101 + 10 * index}
+        if line["f"] == "put":
+            line["argument"], condition = rng.randrange(3), rng.choice(["nx", "xx", "timeout"])
+            line["x-watch"] = {"arguments": [0, {condition: True}]}
+            applies = {"nx": state is None, "xx": state is not None, "timeout": True}[condition]
+            state = line["argument"] if applies else state
+        elif line["f"] == "get":
+            line |= {"x-watch": {"arguments": [{"default": 0}]}, "result": state or 0}
+        else:
+            state = None
+        if rng.random() < 0.1:
+            line.pop("return"), line.pop("result", None)
+        yield line
+
+
+@pytest.mark.slow
+def test_concurrent_conditions_and_defaults_raise_no_false_alarm(tmp_path):
+    rng, verdicts = random.Random(1), set()
+    for _ in range(scale_count(1000)):
+        lines = [{"dscheck": 1, "x-watch": 1}, *generate_correct_calls(rng)]
+        (tmp_path / "run.jsonl").write_text("\n".join(map(json.dumps, lines)))
+        verdicts.add(str(verify(tmp_path / "run.jsonl", model="kv").verdict))
+    assert verdicts == {"holds", "undecided"}

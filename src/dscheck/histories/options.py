@@ -138,7 +138,8 @@ def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray
     is_other = ~(puts | reads | history.calls(*_DELETES))
     keys = {key for key, excuse in excuses.items() if excuse.is_expiry} - set(history.key[is_other].tolist())
     found_nothing = reads & ((history.result == NIL) | ~np.isin(history.result, history.argument[puts]))
-    return excused & (found_nothing | ~np.isin(history.key, list(keys)))
+    excused &= found_nothing | ~np.isin(history.key, list(keys))
+    return excused
 
 
 def _resolve_outcomes(
