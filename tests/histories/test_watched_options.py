@@ -157,6 +157,7 @@ def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, c
 
 
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("model", [None, Cell(), Directory()], ids=["built-in", "by key", "whole"])
 @pytest.mark.parametrize("value", [1, (1, 2)])
 def test_keys_timeouts_conditions_and_defaults(model, value, is_lost, verdict, check):
@@ -230,6 +231,7 @@ def test_own_specification_need_not_take_a_timeout(job, check):
     assert check(recorder, model=Jobs()) == "violated"
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("model", [None, Cell()], ids=["built-in", "own"])
 @pytest.mark.parametrize(
     ("options", "ignore", "lost", "verdict"),

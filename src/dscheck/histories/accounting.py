@@ -39,7 +39,9 @@ def count_omission(
 def name_omission(kind: str, names: Iterable[str], reason: str = "not used") -> Omission:
     """Return the omission of columns, fields or tables by name; `kind` is a singular noun."""
     labels = [name or '""' for name in names]
-    return Omission(f"{kind}{'s' * (len(labels) > 1)} {shorten_input(', '.join(labels))}", len(labels), reason)
+    return Omission(
+        f"{kind}{'s' * (len(labels) > 1)} {shorten_input(', '.join(labels))}", len(labels), reason
+    )
 
 
 def guess_initial_value(history: History) -> list[Guess]:
