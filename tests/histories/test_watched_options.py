@@ -7,7 +7,7 @@ import json
 import queue
 import random
 import threading
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from hypothesis import settings
@@ -241,7 +241,8 @@ def test_own_specification_need_not_take_a_timeout(job, check):
         ({"ttl": 5}, (), "x", "undecided"),
         ({"ttl": 5}, (), "y", "violated"),
         ({"region": "eu"}, (), None, "holds"),
-        ({"region": "us"}, (), None, "undecided"),
+        ({"region": "us"}, (), None, "holds"),
+        ({"region": "us"}, (), "x", "undecided"),
         ({"region": "us"}, (), "y", "violated"),
         ({"region": "us"}, "region", None, "holds"),
         ({"region": "us"}, ["region"], "x", "violated"),
@@ -272,8 +273,21 @@ def test_other_formats_get_the_calls_without_options(tmp_path):
     watched.get("x", 0), watched.put("x", 1, timeout=1), watched.put("x", 2, nx=True), watched.get("x")
     write(recorder.history, tmp_path / "run.edn")
     assert verify(tmp_path / "run.edn")
-    watched.put("x", 1, region="us")
-    with pytest.raises(DscheckError, match="option region"):
+
+
+@pytest.mark.parametrize(("options", "verdict"), [({"copies": 2}, "undecided"), ({"tag": "new"}, "holds")])
+def test_a_number_that_may_be_an_amount_is_a_doubt(options, verdict, tmp_path):
+    class Stack(list):
+        def push(self, item, copies=1, tag=""):
+            self.append(item)
+
+    recorder = Recorder()
+    watched = recorder.watch(Stack())
+    watched.push("a", **options), watched.pop(), watched.push("b"), watched.pop()
+    result = verify(recorder.history)
+    assert str(result.verdict) == verdict
+    assert f"option {next(iter(options))}" in str(result)
+    with pytest.raises(DscheckError, match="option copies") if "copies" in options else nullcontext():
         write(recorder.history, tmp_path / "run.edn")
 
 

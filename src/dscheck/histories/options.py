@@ -102,15 +102,17 @@ def without_options(history: History, *, starts_empty: bool) -> tuple[History, d
     classify = cache(classify_options)
     effects = {row: classify(call) for row, call in iter_watched(history)}
     resolved, unclear = _resolve_outcomes(history, effects, starts_empty=starts_empty)
-    counts, excuses = Counter[tuple[str, Effect]](), dict[int, Excuse]()
+    counts, excuses = Counter[tuple[str, Effect, bool]](), dict[int, Excuse]()
+    amounts = _find_amounts(history)
     keys = history.key.tolist()
     beyond_expiry = {
         keys[row] for row in effects if set(effects[row].values()) - {Effect.NONE, Effect.EXPIRES}
     }
     for row, options in effects.items():
         for name, effect in options.items() if history.outcome[row] != FAIL else ():
-            known = Effect.UNKNOWN if effect is Effect.CONDITION and row in unclear else effect
-            counts[name, known] += 1
+            is_unclear = effect is Effect.CONDITION and row in unclear
+            may_hide = is_unclear or (effect is Effect.UNKNOWN and (row, name) in amounts)
+            counts[name, Effect.UNKNOWN if is_unclear else effect, may_hide] += 1
             if effect in (Effect.EXPIRES, Effect.RELAXES, Effect.UNKNOWN):
                 excuses[keys[row]] = Excuse(
                     f"the option {name}, which was left out", keys[row] not in beyond_expiry
@@ -121,11 +123,22 @@ def without_options(history: History, *, starts_empty: bool) -> tuple[History, d
             count,
             effect.value,
             _REMEDY if effect is Effect.UNKNOWN else "",
-            may_hide_violation=effect is Effect.UNKNOWN,
+            may_hide_violation=may_hide,
         )
-        for (name, effect), count in counts.items()
+        for (name, effect, may_hide), count in counts.items()
     )
     return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), excuses
+
+
+def _find_amounts(history: History) -> set[tuple[int, str]]:
+    """Return the row and name of each numeric option of a call that adds something: it may say how much."""
+    adds = history.calls(*_UPDATES, *_INSERTS)
+    return {
+        (row, name)
+        for row, call in iter_watched(history)
+        for name, value in call.options
+        if adds[row] and type(value) in (int, float)
+    }
 
 
 def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray[np.bool_]:
