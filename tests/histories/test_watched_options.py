@@ -242,7 +242,6 @@ def test_own_specification_need_not_take_a_timeout(job, check):
         ({"ttl": 5}, (), "y", "violated"),
         ({"region": "eu"}, (), None, "holds"),
         ({"region": "us"}, (), None, "holds"),
-        ({"region": "us"}, (), "x", "undecided"),
         ({"region": "us"}, (), "y", "violated"),
         ({"region": "us"}, "region", None, "holds"),
         ({"region": "us"}, ["region"], "x", "violated"),
@@ -256,6 +255,15 @@ def test_an_option_counts_if_it_could_change_the_verdict(model, options, ignore,
     watched.get("x"), watched.get("y")
     assert f"option {next(iter(options))}" in str(verify(recorder.history, model=model).account.left_out)
     assert check(recorder, model=model) == verdict
+
+
+def test_an_unknown_option_may_explain_a_violation_on_its_key():
+    recorder, store = Recorder(), Store()
+    watched = recorder.watch(store)
+    watched.put("x", 1, region="us")
+    store.values.clear()
+    watched.get("x")
+    assert str(verify(recorder.history).verdict) == "undecided"
 
 
 def test_a_condition_that_is_not_honoured_is_a_violation():
