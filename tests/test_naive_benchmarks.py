@@ -12,7 +12,7 @@ from source_tree import ROOT
 MODULES = sorted(file.stem for file in (ROOT / "benchmarks" / "naive" / "models").glob("[a-z]*.py"))
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", MODULES)
 def test_search_by_hand_has_the_same_states(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(ROOT)

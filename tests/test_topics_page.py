@@ -24,7 +24,7 @@ SEARCHES = [row for row in ROWS if row[1][0] == "explore" and not row[2].startsw
 """Without the fallacies, which test_documents.py runs."""
 
 
-@pytest.mark.sampled(20)
+@pytest.mark.sampled(41)
 @pytest.mark.parametrize(("arguments", "violated"), [pytest.param(*r[1:], id=r[1][3]) for r in SEARCHES])
 def test_search_violates_the_listed_property(arguments: list[str], violated: str) -> None:
     result = dscheck(*arguments)

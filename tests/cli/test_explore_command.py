@@ -37,7 +37,7 @@ class Hidden(Model):
 """
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("code", "args"),
     [

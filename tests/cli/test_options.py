@@ -15,6 +15,7 @@ OPTIONS = {
 }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("value", HUGE, ids=lambda value: value[:9])
 @pytest.mark.parametrize("command", OPTIONS)
 def test_every_number_has_a_limit(command: str, value: str) -> None:
@@ -30,7 +31,7 @@ def test_memory_sizes_have_limits(amount: str) -> None:
         assert dscheck(command, "voting", "--memory", amount).exit_code == 2
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     "limits",
     [

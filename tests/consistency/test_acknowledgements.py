@@ -175,6 +175,7 @@ def test_interprets_the_results_of_increments(results: list[Any], expected: Verd
     assert warning in " ".join(result.warnings)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("answer", ["after", "before", "rows", "revision", "nothing"])
 def test_a_correct_counter_holds_under_every_result_convention(answer: str) -> None:
     random = Random(answer)

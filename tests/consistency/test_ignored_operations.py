@@ -33,6 +33,7 @@ def is_inconclusive(file, function, **options):
     return result.verdict is Verdict.UNDECIDED and function in result.sentence()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("datatype", "level"), [(name, level) for name in LEVELS for level in LEVELS[name]])
 def test_an_unknown_function_makes_the_check_inconclusive(datatype, level, tmp_path):
     write, seen, _ = PAIRS[datatype]

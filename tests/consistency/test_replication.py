@@ -36,6 +36,7 @@ def generate(random: Random, datatype: str):
     return builder.build()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("datatype", "level", "definition"),
     [

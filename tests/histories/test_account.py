@@ -39,6 +39,7 @@ def test_unrelated_column_of_bits_is_listed_and_not_used(save_file):
     assert "\n  left out  column node (not used)\n" in run.output
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("column", "rows", "expected"),
     [

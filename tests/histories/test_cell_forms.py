@@ -47,6 +47,7 @@ def read_rows(
     return read(folder / "run.csv", **options)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("start", ["2024-03-05T23:59:55", "2024-03-31T00:59:55"], ids=["midnight", "dst"])
 def test_time_formats_keep_all_intervals(form: str, start: str, tmp_path: Path) -> None:

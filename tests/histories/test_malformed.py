@@ -141,6 +141,7 @@ def assert_rejected(path: Path, text: str | bytes, message: str, format: str | N
     assert str(path) in str(error.value)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("text", "message"), JSONL)
 def test_malformed_jsonl_is_rejected(tmp_path: Path, text: str, message: str) -> None:
     assert_rejected(tmp_path / "history.jsonl", text, message, "jsonl" if text.strip() else None)

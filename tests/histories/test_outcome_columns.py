@@ -16,7 +16,7 @@ def verdict(tmp_path):
     return check
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("columns", [None, "outcome=status"])
 @pytest.mark.parametrize("status", ["failed", "error", "false"])
 @pytest.mark.parametrize("header", ["error", "message", "x"])

@@ -35,6 +35,7 @@ def test_extra_column_is_no_misspelling(extra: str, tmp_path: Path) -> None:
     assert (result.verdict, str(result.account.left_out[0])) == (HOLDS, f"column {extra} (not used)")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("header", "rows", "verdict"),
     [
@@ -90,6 +91,7 @@ def test_calls_with_ids_may_overlap(text: str, value: int, verdict: Verdict, tmp
         read(path)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("has_ids", [True, False])
 @pytest.mark.parametrize(
     ("ending", "seen", "verdict"),

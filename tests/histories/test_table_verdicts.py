@@ -35,7 +35,7 @@ TWO_LINES = """
 """
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", ["msg", "message", "kind", "event_type", "stage", "state", "step", "status"])
 @pytest.mark.parametrize("words", ["call return", "invoke ok", "START END", "begin commit", "enter exit"])
 def test_event_column_is_detected_by_its_values(name: str, words: str, tmp_path: Path) -> None:

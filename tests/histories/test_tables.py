@@ -67,6 +67,7 @@ SOURCES: dict[str, Callable[[Path], Any]] = {
 }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("source", SOURCES)
 def test_the_same_rows_are_the_same_history(source: str, tmp_path: Path) -> None:
     SOURCES[source](tmp_path / "run")

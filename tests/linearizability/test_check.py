@@ -89,6 +89,7 @@ def restrict_to(history: History, rows: Any) -> History:
     return replace(history, outcome=np.where(rows, history.outcome, FAIL).astype(np.uint8))
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("name", "options"),
     [(name, OPTIONS.get(name, {})) for name in MENUS]

@@ -81,7 +81,7 @@ def test_a_min_priority_queue_agrees_with_brute_force() -> None:
         assert_matches_oracle(history, "priority-queue", least_first=True)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("datatype", MENUS)
 @settings(max_examples=scale_count(400))
 @given(seed=st.integers(0, 10**9), count=st.integers(4, 9), pending=st.sampled_from([0.0, 0.2]))

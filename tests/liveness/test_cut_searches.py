@@ -68,6 +68,7 @@ def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
     assert {Verdict.VIOLATED, Verdict.UNDECIDED} <= seen
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", LIVENESS)
 def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):

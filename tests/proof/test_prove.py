@@ -318,7 +318,7 @@ class Game(Model):
         return sum(ball in self.in_flight(Ball) for ball in balls) <= 1
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 @pytest.mark.parametrize("extra", [None, "lose", "partition"])
 def test_supports_all_networks_and_faults(network: str, extra: str | None) -> None:

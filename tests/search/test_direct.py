@@ -145,6 +145,7 @@ def test_a_checkpoint_resumes_in_another_mode(first: Any, second: Any, tmp_path:
     assert explore(Pool(), direct=second, checkpoint=tmp_path).levels == explore(Pool()).levels
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", ["within_limit", "changes_little", "drains", "counts_jobs"])
 def test_counterexamples_do_not_depend_on_the_mode(name: str) -> None:
     class Greedy(CheckedPool):

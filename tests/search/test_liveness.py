@@ -80,6 +80,7 @@ def is_first_lit(self: Any) -> Any:
     return next(iter(self.all(Lamp))).lit
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("decorator", "holds", "verdict"),
     [

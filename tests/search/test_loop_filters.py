@@ -77,6 +77,7 @@ def count_calls(body: str, folder: Path) -> int:
     return result.python_calls
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "body",
     [

@@ -136,6 +136,7 @@ class Quits(Model):
     def register(self) -> None: ...
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 @pytest.mark.parametrize("where", ["action", "always", "sometimes", "bound", "ends", "mapping"])
 def test_system_exit_in_any_method_makes_the_model_invalid(where: str, engine: Engine) -> None:

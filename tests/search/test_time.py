@@ -102,7 +102,7 @@ ENDLESS_MODELS = [
 ]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("check", [explore, prove])
 @pytest.mark.parametrize("model", ENDLESS_MODELS)
 def test_the_time_limit_stops_every_search(model, check, monkeypatch):

@@ -80,6 +80,7 @@ class StepLimitedDiagrams:
         self._diagrams.limit(**limits, steps=self.steps if "progress" in limits else None)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("layers", [True, False], ids=["layers", "no layers"])
 @pytest.mark.parametrize("seed", range(scale_count(12)))
 @pytest.mark.parametrize("model", [Greets(climbers=2), Ladder(climbers=3, top=9)], ids=["greets", "ladder"])

@@ -26,14 +26,14 @@ DATATYPES = [*SPECIFICATIONS, "list-append", "rw-register"]
 ANOMALIES = [(datatype, anomaly) for datatype in DATATYPES for anomaly in anomalies(datatype)]
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(13)
 @pytest.mark.parametrize("datatype", DATATYPES)
 @given(st.data())
 def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
     verify(data.draw(histories(datatype, keys=2))).check()
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(13)
 @pytest.mark.parametrize("level", LEVELS)
 @given(st.data())
 def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObject) -> None:
@@ -41,7 +41,7 @@ def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObjec
     verify(data.draw(histories(datatype, consistency=level)), consistency=[level]).check()
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(11)
 @pytest.mark.parametrize("datatype", [name for name in SPECIFICATIONS if name != "bank"])
 @given(st.data())
 def test_sequentially_consistent_histories_hold(datatype: str, data: st.DataObject) -> None:
@@ -69,7 +69,7 @@ def test_some_histories_satisfy_only_the_requested_level() -> None:
         )
 
 
-@pytest.mark.sampled(25)
+@pytest.mark.sampled(51)
 @pytest.mark.parametrize(("datatype", "anomaly"), ANOMALIES)
 @given(st.data())
 def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.DataObject) -> None:

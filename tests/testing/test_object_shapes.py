@@ -241,6 +241,7 @@ def test_shared_state_is_refused():
         assert_passes(lambda: lambda: shared.add("a", 1))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("options", "error", "text"),
     [

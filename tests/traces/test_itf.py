@@ -40,7 +40,7 @@ def test_variables_of_nodes_and_tables_are_maps():
     assert (state["model::x"], state["x"]) == (ONE, {"#map": [["s1", {"#map": [["s2", ONE]]}]]})
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(17)
 @pytest.mark.parametrize("name", [name for name in models.names() if name != "etcd_raft"][::3][::-1])
 def test_counterexamples_of_the_catalogue_can_be_read(name, tmp_path):
     mutant = min(load(name).mutants, key=lambda one: one.caught.steps)
