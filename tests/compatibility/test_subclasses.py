@@ -45,7 +45,8 @@ def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
     result = explore(KeepsAll, engine=engine, losses=0, duplicates=0)
     assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
     assert (
-        "not checked: within_window; see the counterexample with --property within_window" in result.warnings
+        "not checked: within_window; see the counterexample with dscheck explore --property within_window"
+        in result.warnings
     )
 
 

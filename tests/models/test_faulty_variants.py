@@ -68,7 +68,6 @@ class NeverLoads(WriteThrough):
         (NeverTimesOut(instances=2), "can_be_called"),
         (NeverRefreshesItsList(instances=2), "can_be_called"),
         (WritesAroundTheCache(), "writes_through"),
-        (NeverLoads(), "loads_after_a_miss"),
     ],
     ids=lambda value: value if isinstance(value, str) else type(value).__name__,
 )
@@ -77,3 +76,9 @@ def test_bug_is_detected(model: Model, violated: str) -> None:
     assert result.verdict is Verdict.VIOLATED
     assert result.finding is not None
     assert result.finding.name == violated
+
+
+def test_an_added_goal_is_a_warning_unless_it_is_selected() -> None:
+    """A cache that only writes fill is safe, and held before the model had this goal."""
+    assert explore(NeverLoads).warnings[0].startswith("the goal loads_after_a_miss was not reached")
+    assert explore(NeverLoads, properties=["loads_after_a_miss"]).verdict is Verdict.VIOLATED

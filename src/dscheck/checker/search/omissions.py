@@ -43,7 +43,7 @@ def omit_properties(model: Model, request: Request, failed: Collection[str]) -> 
     reasons, remedies = [], []
     if failed:
         reasons.append("false for this subclass, but specific to the catalogue's implementation")
-        remedies.append(f"see the counterexample with --property {next(iter(failed))}")
+        remedies.append(f"see the counterexample with dscheck explore --property {next(iter(failed))}")
     if unsupported:
         reasons.append("not with symmetry reduction")
         remedies.append("leave out --symmetry on")
