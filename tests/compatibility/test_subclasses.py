@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
+from command import dscheck
 from dscheck import (
     Verdict,
     action,
@@ -16,17 +19,21 @@ from dscheck import (
     mutant,
     mutate,
     prove,
+    replay,
     require,
     var,
     volatile,
 )
 from dscheck.checker.search.symmetry import NotSymmetric
+from dscheck.cli.jobs import LocalRunner
 from dscheck.models import at_revision
 from dscheck.models.commit.three_phase_commit import Participant, ThreePhaseCommit
 from dscheck.models.consensus.raft import Raft, Server
 from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver, Number, Receiver, Sender
 from dscheck.models.services.bulkhead import Bulkhead
 from dscheck.models.services.saga import Saga, Trip
+from dscheck.models.transactions.isolation import Isolation
+from dscheck.models.transactions.truetime_commit_wait import TruetimeCommitWait
 
 SMALL_RAFT = {"nodes": 2, "terms": 1, "crashes": 0}
 
@@ -44,10 +51,8 @@ def left_out(result):
 def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
     result = explore(KeepsAll, engine=engine, losses=0, duplicates=0)
     assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
-    assert (
-        "not checked: within_window; see the counterexample with dscheck explore --property within_window"
-        in result.warnings
-    )
+    assert result.sentence().endswith("states, apart from within_window")
+    assert result.warnings[0].endswith("dscheck explore --property within_window")
 
 
 def test_an_advisory_property_counts_if_it_is_selected_or_declared_again():
@@ -139,7 +144,8 @@ def test_an_unreached_advisory_goal_is_a_warning():
 
     result = explore(OwnElection, nodes=2, crashes=0)
     assert (result.verdict, result.unreached) == (Verdict.HOLDS, ("changes_leader",))
-    assert result.warnings[0].startswith("the goal changes_leader was not reached")
+    assert result.sentence().endswith("apart from changes_leader")
+    assert left_out(result) == ["changes_leader"]
 
 
 class AbortsAfterCommit(Saga):
@@ -147,11 +153,24 @@ class AbortsAfterCommit(Saga):
         t.state = "giving up"
 
 
-def test_a_required_property_is_advisory_for_a_subclass_with_its_own_specification():
-    original = [one.name for one in explore(at_revision(Saga, 1), services=1).properties]
-    own = type("Own", (AbortsAfterCommit,), dict.fromkeys(original))
-    assert explore(AbortsAfterCommit, services=1).finding.name == "outcome_is_final"
-    assert explore(own, services=1).verdict is Verdict.HOLDS
+@pytest.mark.parametrize("redefined", [None, "sometimes", "always"])
+def test_a_required_property_counts_unless_the_subclass_removes_an_original_one(redefined):
+    original = explore(at_revision(Saga, 1), services=1).properties
+    members = {one.name: getattr(Saga, one.name) if one.kind == "always" else None for one in original}
+    kept = {one.name: members[one.name] for one in original if one.kind == redefined}
+    result = explore(type("Same", (AbortsAfterCommit,), kept), services=1)
+    assert result.finding.name == "outcome_is_final"
+    assert result.warnings[-1].endswith("write `outcome_is_final = None` there")
+    assert explore(type("Weaker", (AbortsAfterCommit,), dict.fromkeys(members)), services=1)
+
+
+def test_a_violation_in_a_corrected_model_names_the_former_revision():
+    class ShortWait(TruetimeCommitWait):
+        def is_past(self, t, time):
+            return self.earliest(t) >= time
+
+    assert explore(ShortWait).warnings[-1].endswith("base it on dscheck.models.at_revision(..., 1)")
+    assert explore(at_revision(ShortWait, 1))
 
 
 def test_a_mutant_is_caught_by_the_property_that_it_names():
@@ -261,13 +280,78 @@ class HasAnotherHelper(IdempotentReceiver):
         return not self.resend(s, number) and super().may_send(s, number)
 
 
-@pytest.mark.parametrize("model", [Flooded, OwnBudget, CountsDuplicates, HasAHelper, HasAnotherHelper])
+class Ordered(IdempotentReceiver):
+    network = "fifo"
+
+
+class Helpers:
+    def resend(self) -> bool:
+        return True
+
+
+class HasAMixinLast(IdempotentReceiver, Helpers):
+    def may_send(self, s: Sender, number: Number) -> bool:
+        return self.resend() and super().may_send(s, number)
+
+
+@pytest.mark.parametrize(
+    "model", [Flooded, OwnBudget, Ordered, CountsDuplicates, HasAHelper, HasAnotherHelper, HasAMixinLast]
+)
 @pytest.mark.parametrize("engine", ["explicit", "auto"])
 def test_a_model_that_conflicts_with_a_later_revision_gets_the_former(model, engine):
     result = explore(model, engine=engine)
     assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
-    assert "conflicts with the subclass" in result.warnings[-1]
+    assert "the subclass conflicts with that" in result.warnings[-1]
     assert isinstance(model(), model)
+
+
+def test_a_new_parameter_or_a_stored_file_selects_the_latest_revision(tmp_path):
+    class Careless(Ordered):
+        def is_new(self, r: Receiver, number: Number) -> bool:
+            return True
+
+    assert explore(Careless, losses=0).origin.revision == 2
+    found = explore(at_revision(Careless, 2))
+    assert (found.finding.name, found.origin.revision) == ("nothing_twice", 2)
+    assert replay(found.to_json(), Careless()).verdict is Verdict.VIOLATED
+    explore(at_revision(Ordered, 2), states=100, checkpoint=tmp_path)
+    resumed = explore(Ordered, states=200, checkpoint=tmp_path)
+    assert (resumed.stop, resumed.origin.revision) == ("states", 2)
+
+
+def test_a_node_keeps_a_constant_whose_name_a_later_revision_added():
+    class Mine(Raft):
+        def setup(self) -> None:
+            super().setup()
+            for s in self.all(Server):
+                s.prefixes = ("a",)
+
+    result = explore(Mine, **SMALL_RAFT)
+    assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
+
+
+def test_a_new_property_does_not_call_a_subclass_s_own_helper():
+    class Mine(Isolation):
+        def precedes(self, first, second, row):
+            return False
+
+    assert Mine().precedes(1, 2, 3) is False
+    assert "serializable" not in [one.name for one in Mine().declared("always")]
+
+
+def test_a_sweep_does_not_reuse_an_old_violation_of_an_advisory_property(tmp_path, monkeypatch):
+    stored = explore(KeepsAll, properties=["within_window"]).to_json()
+    stored["inputs"] = {"files": {}, "environment": {}}
+    runs = []
+    monkeypatch.setattr(LocalRunner, "run", lambda *_: runs.append(1) or stored)
+    command = ("sweep", "idempotent_receiver", "--into", tmp_path)
+    for _ in range(2):
+        dscheck(*command)
+    assert len(runs) == 1
+    del stored["model"]["revision"]
+    next(tmp_path.iterdir()).write_text(json.dumps(stored), "utf-8")
+    dscheck(*command)
+    assert len(runs) == 2
 
 
 def test_new_budgets_and_actions_can_be_replaced():

@@ -63,7 +63,6 @@ class NeverLoads(WriteThrough):
     [
         (AbortsAfterCommit(services=1), "outcome_is_final"),
         (DeliversUncommittedRows(), "only_committed"),
-        (DeliversOldRowsAgain(), "in_order"),
         (EvictsHealthyInstances(crashes=0), "healthy_stay_listed"),
         (NeverTimesOut(instances=2), "can_be_called"),
         (NeverRefreshesItsList(instances=2), "can_be_called"),
@@ -78,7 +77,9 @@ def test_bug_is_detected(model: Model, violated: str) -> None:
     assert result.finding.name == violated
 
 
-def test_an_added_goal_is_a_warning_unless_it_is_selected() -> None:
-    """A cache that only writes fill is safe, and held before the model had this goal."""
-    assert explore(NeverLoads).warnings[0].startswith("the goal loads_after_a_miss was not reached")
-    assert explore(NeverLoads, properties=["loads_after_a_miss"]).verdict is Verdict.VIOLATED
+@pytest.mark.parametrize(
+    ("model", "name"), [(NeverLoads, "loads_after_a_miss"), (DeliversOldRowsAgain, "in_order")]
+)
+def test_an_advisory_property_detects_the_change(model: type[Model], name: str) -> None:
+    assert name in str(explore(model).account.left_out)
+    assert explore(model, properties=[name]).verdict is Verdict.VIOLATED

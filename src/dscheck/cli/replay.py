@@ -9,7 +9,7 @@ import click
 
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.revisions import find_uncorrected
+from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.checker.traces.regression import generate_test
 from dscheck.checker.traces.replay import (
     SAVE_AGAIN_HINT,
@@ -66,10 +66,11 @@ def replay(
     model_class = _load_class(model, origin["name"]) if model else _load_saved_model(file, origin)
     output_files = _outputs.pop_files(options, inputs=[file])
     with located_errors(model_class):
-        outcome = replay_saved(saved, model_class(**origin["params"]), file)
+        instance = model_class(**origin["params"])
+        outcome = replay_saved(saved, instance, file)
     _outputs.write(outcome, output_files)
     if as_test:
-        _print_test(saved, outcome, find_uncorrected(model_class, read_saved_revision(saved)))
+        _print_test(saved, outcome, find_needed_revision(type(instance), read_saved_revision(saved)))
         return
     if step:
         step_through(outcome)

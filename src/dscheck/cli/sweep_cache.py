@@ -13,6 +13,7 @@ from dscheck.cli.jobs import ClusterRunner, Job, LocalRunner, NoResultError
 from dscheck.common.files import atomic_write
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
+from dscheck.models._revisions import CHANGES
 
 _DOUBT: Final = {"reason": str, "remedy": str}
 _SHAPE: Final = {
@@ -22,6 +23,8 @@ _SHAPE: Final = {
     "cost": {"seconds": float},
     "covered": {"promises": [{"kind": str}]},
     "account?": {"assumptions": [str], "untested": [_DOUBT], "left_out": [{"what": str, **_DOUBT}]},
+    "model?": {"module": str},
+    "finding?": ({"name": str}, None),
     "inputs?": dependencies.SHAPE,
 }
 """The part of a stored result that a sweep uses."""
@@ -49,6 +52,8 @@ def load_or_run(
 def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterRunner) -> bool:
     if Verdict(stored["verdict"]) in (Verdict.UNDECIDED, Verdict.INVALID):
         return False
+    if _may_be_advisory(stored):
+        return False
     if "inputs" in stored:
         return dependencies.are_unchanged(stored["inputs"], job.file.parent)
     # Release 0.1.0 recorded no inputs, and some of its liveness verdicts were wrong.  The name of the file
@@ -58,3 +63,12 @@ def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterR
     probe = runner.run(replace(job, arguments=[*job.arguments, _PROBE]))
     is_covered = set(probe["inputs"]["files"]) <= set(job.sources)
     return is_covered and Verdict(probe["verdict"]) is not Verdict.INVALID
+
+
+def _may_be_advisory(stored: dict[str, Any]) -> bool:
+    """Return whether release 0.2.0 may have failed a subclass of a catalogue model on an added property."""
+    model, finding = stored.get("model", {}), stored.get("finding")
+    if not finding or "revision" in model or model.get("module", "").startswith("dscheck."):
+        return False
+    added = (name for changes in CHANGES.values() for change in changes for name in change.new_properties)
+    return finding["name"] in added

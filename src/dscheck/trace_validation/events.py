@@ -10,7 +10,7 @@ from inspect import signature
 from itertools import chain, takewhile
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.checker.notation.revisions import find_uncorrected
+from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
@@ -126,7 +126,7 @@ class EventReader:
     def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
         result: Any
         if type(record) is TraceRecord:
-            if revision := find_uncorrected(type(self._model), record.revision):
+            if revision := find_needed_revision(type(self._model), record.revision):
                 raise Restart({}, where, revision)
             result = read_trace_record(self._model, self._interpreter.variables, record)
         else:

@@ -113,7 +113,9 @@ class Behaviour:
             method = vars(base).get(declared.name)
             parameters = list(signature(method).parameters.values()) if isfunction(method) else []
             if index < len(parameters) and parameters[index].annotation is not Parameter.empty:
-                return parameters[index].annotation, base
+                # `safe = Base.safe` declares a method again, whose annotations belong to Base's module
+                first = next(one for one in reversed(base.__mro__) if vars(one).get(declared.name) is method)
+                return parameters[index].annotation, first
         return Parameter.empty, declared.owner
 
     def _resolve_annotation(self, declared: Declared, parameter: Parameter) -> Any:

@@ -19,10 +19,11 @@ from dscheck.checker.notation.pinned import Count, PinnedCounterexample
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.notation.revisions import (
     at_revision,
-    check_new_names,
-    list_fallbacks,
+    find_conflict,
+    find_original,
+    find_revision,
+    iter_fallbacks,
     match_revision,
-    record_conflict,
 )
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
@@ -96,11 +97,16 @@ class Model(VariableOwner):
                 )
 
     def __init__(self, **params: Any) -> None:
+        cls = type(self)
         try:
-            _initialize(self, params)
-        except ModelError as error:
-            if not _fall_back(self, params, error):
+            _initialize(self, cls, params)
+        except Exception as error:
+            if not _fall_back(self, params, str(error)):
                 raise
+        else:
+            conflict = find_conflict(cls, map(type, self.layout.nodes))
+            if conflict and not _fall_back(self, params, conflict):
+                _initialize(self, cls, params)
 
     def setup(self) -> None:
         """Override this to create the nodes, declare domains and assign initial values.
@@ -222,29 +228,27 @@ class Model(VariableOwner):
         return self._behaviour.handler(message)
 
 
-def _initialize(model: Model, params: Mapping[str, Any]) -> None:
-    cls = type(model)
+def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> None:
+    """Make `model` an instance of `cls`, which is its class in some revision, and run its set-up."""
+    vars(model).clear()
+    object.__setattr__(model, "__class__", cls)
     values = resolve_parameters(cls, params)
     _check_budgets(cls)
     plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
     vars(model).update(plain, params=values)
     set_up(model)
-    check_new_names(cls, map(type, model.layout.nodes))
     vars(model)["_behaviour"] = Behaviour(cls, model.layout)
     for start in model.layout.starts:
         for message in start.sent:
             model.handler(message)  # raises if there is no handler
 
 
-def _fall_back(model: Model, params: Mapping[str, Any], error: ModelError) -> bool:
+def _fall_back(model: Model, params: Mapping[str, Any], conflict: str) -> bool:
     """Initialize a subclass of a catalogue model with a former revision, if it is valid with one."""
     cls = type(model)
-    for former in list_fallbacks(cls):
-        vars(model).clear()
-        object.__setattr__(model, "__class__", former)
-        with suppress(ModelError):
-            _initialize(model, _drop_newer_defaults(params, cls, former))
-            record_conflict(former, error)
+    for former in iter_fallbacks(cls, conflict):
+        with suppress(Exception):  # the caller goes on with the latest revision, or reports its error
+            _initialize(model, former, _drop_newer_defaults(params, cls, former))
             return True
     return False
 
@@ -262,9 +266,11 @@ def with_revision(model: Model, revision: int) -> Model:
     Raises:
         ModelError: There is no such revision, or it lacks a parameter that was set.
     """
-    cls = type(model)
-    former = at_revision(cls, revision)
-    return model if former is cls else former(**_drop_newer_defaults(model.params, cls, former))
+    if find_revision(type(model)) == revision:
+        return model
+    cls = find_original(type(model))
+    revised: type[Model] = at_revision(cls, revision)
+    return revised(**_drop_newer_defaults(model.params, cls, revised))
 
 
 def _check_budgets(cls: type[Model]) -> None:

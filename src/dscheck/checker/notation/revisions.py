@@ -6,10 +6,10 @@ later changes. They go between the catalogue's classes and a user's subclasses, 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from importlib import import_module
-from inspect import isfunction
+from inspect import getattr_static, isfunction
 from types import CodeType
 from typing import Any, Final, NamedTuple, TypeVar, cast
 
@@ -17,14 +17,14 @@ from dscheck.checker.notation.annotations import copy_local_names
 from dscheck.checker.notation.marks import declared_in, mark_of
 from dscheck.checker.notation.members import ABSENT, list_members
 from dscheck.checker.notation.parameters import FaultBudget
-from dscheck.checker.notation.properties import PROPERTIES
+from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.common.errors import ModelError
 
 _Class = TypeVar("_Class", bound=type)
 _CATALOGUE: Final = "dscheck.models."
 _TABLE: Final = "dscheck.models._revisions"
 _REVISION: Final = "__dscheck_revision__"
-_CONFLICT: Final = "__dscheck_conflict__"
+_FALLBACK: Final = "__dscheck_fallback__"
 
 
 class Change(NamedTuple):
@@ -34,6 +34,8 @@ class Change(NamedTuple):
     """New properties that state the protocol's behaviour, so that a subclass must satisfy them too."""
     advisory: str = ""
     """New properties that describe the catalogue's implementation, which a correct subclass may replace."""
+    helpers: str = ""
+    """New methods that only the new properties call."""
     correction: str = ""
     """How its parameters, variables, steps or earlier properties changed."""
     undone_by: str = ""
@@ -42,6 +44,13 @@ class Change(NamedTuple):
     @property
     def new_properties(self) -> list[str]:
         return [*self.required.split(), *self.advisory.split()]
+
+
+class _Fallback(NamedTuple):
+    """The class that a former revision stands in for, and the reason."""
+
+    original: type
+    conflict: str
 
 
 class _ModelChange(NamedTuple):
@@ -62,10 +71,11 @@ class _ModelChange(NamedTuple):
 
     def list_new_names(self, cls: type) -> list[str]:
         """Return the members that this change added to the body of `cls`."""
-        properties = self.change.new_properties if cls.__module__ == self.module else []
+        listed = [*self.change.new_properties, *self.change.helpers.split()]
+        methods = listed if cls.__module__ == self.module else []
         undone = (member for mixin in self.list_mixins(cls) for member in vars(mixin).items())
         others = [name for name, value in undone if value is ABSENT]
-        return [name for name in (*properties, *others) if name in vars(cls)]
+        return [name for name in (*methods, *others) if name in vars(cls)]
 
 
 def _is_in_catalogue(cls: type) -> bool:
@@ -101,7 +111,9 @@ def find_revision(model: type) -> int | None:
 
 
 def at_revision(model: _Class, revision: int) -> _Class:
-    """Return a catalogue model, or a subclass of one, as it was in a former revision.
+    """Return a catalogue model, or a subclass of one, as it is in one revision.
+
+    A subclass of the result keeps that revision, in later releases too.
 
     Args:
         model: The class, such as `Raft`.
@@ -116,7 +128,10 @@ def at_revision(model: _Class, revision: int) -> _Class:
     if type(revision) is not int or not 1 <= revision <= current:
         raise ModelError(f"{model.__name__} has no revision {revision!r}; its latest is {current}")
     later = tuple(one for one in _list_applied(model) if one.revision >= revision)
-    return cast(_Class, _undo(model, revision, later))
+    former = _undo(model, revision, later)
+    return cast(
+        _Class, former if hasattr(former, _REVISION) else _derive(model, (model,), {_REVISION: revision})
+    )
 
 
 def match_revision(node: _Class, model: type) -> _Class:
@@ -135,16 +150,36 @@ def _undo(cls: Any, revision: int, changes: tuple[_ModelChange, ...]) -> Any:
     absent = {name: ABSENT for one in changes for name in one.list_new_names(cls)}
     if not (mixins or bases or absent):
         return cls
-    identity = {"__module__": cls.__module__, "__qualname__": cls.__qualname__, "__doc__": cls.__doc__}
-    former = type(cls.__name__, (*(mixins or [cls]), *bases), {**identity, **absent, _REVISION: revision})
-    copy_local_names(cls, former)
+    former = _derive(cls, (*(mixins or [cls]), *bases), {**absent, _REVISION: revision})
+    for base in filter(_is_users, cls.__mro__):
+        for name, value in vars(base).items():
+            if getattr_static(former, name) is ABSENT:  # a mixin that comes after the catalogue's class
+                setattr(former, name, value)
     return former
 
 
-def find_uncorrected(model: type, revision: int | None) -> int | None:
-    """Return the revision of a saved trace if it needs it: a later change did more than add properties."""
-    later = (one for one in _list_applied(model) if revision is not None and one.revision >= revision)
-    return revision if any(one.change.correction for one in later) else None
+def _derive(cls: type, bases: tuple[type, ...], members: Mapping[str, Any]) -> type:
+    """Return a subclass that results and messages cannot distinguish from `cls`."""
+    identity = {"__module__": cls.__module__, "__qualname__": cls.__qualname__, "__doc__": cls.__doc__}
+    derived = type(cls.__name__, bases, {**identity, **members})
+    copy_local_names(cls, derived)
+    return derived
+
+
+def find_original(model: type) -> type:
+    """Return the class that a fallback stands in for; any other class stands for itself."""
+    fallback: _Fallback | None = vars(model).get(_FALLBACK)
+    return model if fallback is None else fallback.original
+
+
+def find_needed_revision(model: type, saved: int | None) -> int | None:
+    """Return the revision of a saved trace, if a correction lies between it and that of the class."""
+    current = find_revision(model)
+    if saved is None or current is None:
+        return None
+    first, last = sorted((saved, current))
+    changes = (one.change for one in _list_applied(find_original(model)) if first <= one.revision < last)
+    return saved if any(change.correction for change in changes) else None
 
 
 def list_missing_properties(model: type) -> list[str]:
@@ -157,12 +192,29 @@ def describe_former_revision(model: type) -> str:
     if not (undone := _list_undone(model)):
         return ""
     corrections = "; ".join(one.change.correction for one in undone if one.change.correction)
-    note = (
-        f"this is revision {find_revision(model)} of the catalogue's {undone[0].model}, "
-        f"and a corrected one exists ({corrections or 'it has more properties'})"
-    )
-    conflict = getattr(model, _CONFLICT, "")
-    return f"{note}, but conflicts with the subclass: {conflict}" if conflict else note
+    later = f"a corrected one exists ({corrections})" if corrections else "a later one has more properties"
+    note = f"this is revision {find_revision(model)} of the catalogue's {undone[0].model}, and {later}"
+    fallback: _Fallback | None = getattr(model, _FALLBACK, None)
+    return f"{note}; the subclass conflicts with that: {fallback.conflict}" if fallback else note
+
+
+def explain_violation(model: type, name: str) -> str:
+    """Return a note if a user's subclass may violate a property only because the catalogue has changed."""
+    changes = [] if _is_in_catalogue(model) or hasattr(model, _REVISION) else _list_applied(model)
+    if not changes or name == getattr(model, "breaks", None):
+        return ""
+    base = changes[0].model
+    if name in list_new_properties(model):
+        return (
+            f"{name} is newer than revision 1 of the catalogue's {base}; if it does not apply to "
+            f"this subclass, write `{name} = None` there"
+        )
+    if corrections := "; ".join(one.change.correction for one in changes if one.change.correction):
+        return (
+            f"the catalogue's {base} was corrected ({corrections}); if this subclass was written for "
+            "revision 1, base it on dscheck.models.at_revision(..., 1)"
+        )
+    return ""
 
 
 # -- subclasses
@@ -177,48 +229,52 @@ def list_new_properties(model: type) -> list[str]:
 def list_advisory_properties(model: type) -> list[str]:
     """Return the new properties that a user's subclass inherits, and need not satisfy.
 
-    If it has a specification of its own, these are all of them: it is a mutant for an older property, or has
-    removed or replaced one.
+    If it has a weaker specification, these are all of them: it is a mutant for an original property, or has
+    removed one other than a goal.
     """
     if _is_in_catalogue(model) or not (inherited := list_new_properties(model)):
         return []
     changes = [one.change for one in _list_applied(model)]
     added = {name for change in changes for name in change.new_properties}
-    members = [member for member in list_members(model) if member[1] not in added]
-    original = {name for owner, name, value in members if _is_in_catalogue(owner) and _is_property(value)}
-    breaks = getattr(model, "breaks", None)
-    redefined = {name for owner, name, _ in members if not _is_in_catalogue(owner)}
-    has_own_specification = vars(model).get("breaks") in (*original, "deadlock") or original & redefined
-    advisory = {name for change in changes for name in change.advisory.split()}
-    return [name for name in inherited if name != breaks and (has_own_specification or name in advisory)]
-
-
-def _is_property(value: object) -> bool:
-    mark = mark_of(value)
-    return mark is not None and mark.kind in (*PROPERTIES, "ends")
-
-
-def check_new_names(model: type, nodes: Iterable[type]) -> None:
-    """Raise ModelError if a subclass uses a name for its own purpose that a later revision added."""
-    if _is_in_catalogue(model) or not (changes := _list_applied(model)):
-        return
-    classes = dict.fromkeys([model, *nodes])
-    added = {
-        (base, name): vars(base)[name]
-        for cls in classes
-        for base in filter(_is_in_catalogue, cls.__mro__)
-        for one in changes
-        for name in one.list_new_names(base)
+    kinds = {
+        name: mark.kind
+        for owner, name, value in list_members(model)
+        if _is_in_catalogue(owner) and (mark := mark_of(value)) and name not in added
     }
-    own = [member for cls in classes for member in list_members(cls) if _is_users(member[0])]
-    used = {name for _, _, value in own for name in _iter_names(value)}
-    if (used - {name for _, name, _ in own}) & {name for _, name in added}:
-        return  # it uses new members, so it was written for this revision
-    for (base, new_name), new_value in added.items():
-        for owner, name, value in own:
-            is_inherited = name == new_name and any({owner, base} <= set(cls.__mro__) for cls in classes)
-            if is_inherited and _conflicts(value, new_value, is_used=name in used):
-                raise ModelError(f"it has a member `{name}` too; rename {owner.__name__}.{name}")
+    removed = kinds.keys() - {one.name for one in declared_in(model)}
+    has_removed = any(kinds[name] in (*SAFETY, *LIVENESS) for name in removed)
+    is_weaker = has_removed or vars(model).get("breaks") in (*kinds, "deadlock")
+    advisory = {name for change in changes for name in change.advisory.split()}
+    breaks = getattr(model, "breaks", None)
+    return [name for name in inherited if name != breaks and (is_weaker or name in advisory)]
+
+
+def find_conflict(model: type, nodes: Iterable[type]) -> str:
+    """Return the reason why a user's subclass seems written for a former revision; empty if it does not."""
+    if _is_in_catalogue(model) or hasattr(model, _REVISION) or not (changes := _list_applied(model)):
+        return ""
+    classes = dict.fromkeys([model, *nodes])
+    bases = [(cls, base) for cls in classes for base in cls.__mro__ if _is_in_catalogue(base)]
+    added = [(cls, base, name) for cls, base in bases for one in changes for name in one.list_new_names(base)]
+    own = {cls: [member for member in list_members(cls) if _is_users(member[0])] for cls in classes}
+    members = [member for of_class in own.values() for member in of_class]
+    used = {name for _, _, value in members for name in _iter_names(value)}
+    defined = {name for _, name, _ in members}
+    new_names = {name for _, _, name in added}
+    if new_names & (used - defined):  # it uses new members, so it was written for this revision
+        return ""
+    for cls, base, new_name in added:
+        for owner, name, value in own[cls]:
+            is_hidden = cls.__mro__.index(owner) > cls.__mro__.index(base)
+            if name == new_name and (is_hidden or _conflicts(value, vars(base)[name], is_used=name in used)):
+                return f"both define `{name}`, so rename {owner.__name__}.{name}"
+    mixins = (mixin for _, base in bases for one in changes for mixin in one.list_mixins(base))
+    has_other_network = any("network" in vars(mixin) for mixin in mixins)
+    if has_other_network and "network" in defined and new_names.isdisjoint(defined):
+        return (
+            "it sets the network, which the correction replaced; to get both, base it on at_revision(..., 2)"
+        )
+    return ""
 
 
 def _is_users(cls: type) -> bool:
@@ -252,12 +308,13 @@ def _iter_names(member: object) -> Iterator[str]:
             yield from _iter_names(constant)
 
 
-def list_fallbacks(model: type) -> list[type]:
-    """Return a user's subclass in each former revision, latest first."""
-    current = None if _is_in_catalogue(model) else find_revision(model)
-    return [at_revision(model, revision) for revision in range((current or 1) - 1, 0, -1)]
+def iter_fallbacks(model: type, conflict: str) -> Iterator[type]:
+    """Yield a user's subclass in each former revision, latest first, unless it has chosen one."""
+    is_free = not _is_in_catalogue(model) and not hasattr(model, _REVISION)
+    for revision in reversed(range(1, find_revision(model) or 1) if is_free else ()):
+        yield _make_fallback(model, revision, conflict)
 
 
-def record_conflict(fallback: type, error: ModelError) -> None:
-    """Record why a subclass cannot have a later revision, for `describe_former_revision`."""
-    setattr(fallback, _CONFLICT, str(error))
+@cache
+def _make_fallback(model: type, revision: int, conflict: str) -> type:
+    return _derive(model, (at_revision(model, revision),), {_FALLBACK: _Fallback(model, conflict)})

@@ -11,6 +11,7 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import STRONG, UNFAIR, WEAK, declared_fairness
 from dscheck.checker.search.liveness import NEED_FAIRNESS
+from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.checker.search.properties import NO_OPERATION
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 
@@ -108,6 +109,8 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
         yield result.request.omission
     elif names := [name for name in declared if name not in checked]:
         yield Omission(", ".join(names), len(names), "not selected", "leave out --property")
+    if result.finding is None and result.stop == "exhausted" and (names := list(result.unreached)):
+        yield Omission(", ".join(names), len(names), FAILED_ADVISORY)
     yield from find_revision_omissions(system.model)
     if names := list(result.undecided_by_depth):
         reason = "liveness, which --depth cannot decide"

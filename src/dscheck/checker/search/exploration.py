@@ -9,7 +9,7 @@ from typing import Any, Final
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision
+from dscheck.checker.notation.revisions import describe_former_revision, explain_violation
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.surroundings import Surroundings, prepared
 from dscheck.checker.rules.system import System
@@ -270,7 +270,7 @@ class Exploration:
             verdict=Verdict.UNDECIDED,
             origin=find_origin(type(system.model)),
             params=system.model.params,
-            revision_note=_describe_revision(system.model, self._checkpoint),
+            revision_note=self._describe_revision(finding),
             request=request,
             stop=stop,
             finding=finding,
@@ -309,6 +309,14 @@ class Exploration:
         )
         return _add_verdict(system, result)
 
+    def _describe_revision(self, finding: Finding | None) -> str:
+        cls = type(self._model)
+        if not (note := describe_former_revision(cls)):
+            return "" if finding is None else explain_violation(cls, finding.name)
+        if self._checkpoint is not None and self._checkpoint.has_former_revision:
+            return f"{note}; to check that, start again with another checkpoint folder"
+        return note
+
     def _find_missed_goal(self, goals: Iterable[Goal]) -> Finding | None:
         """Return the first goal that was not reached. An advisory one only gets a warning."""
         advisory = list_advisory(self._model, self._request)
@@ -331,13 +339,6 @@ class Exploration:
             return None, None, isinstance(report, SymbolicReport) and report.has_untraced_violation
         seconds, is_exhaustive = self._budget.seconds_left, self._request.walks is None
         return build_counterexample(self._system, report, seconds=seconds, minimize=is_exhaustive)
-
-
-def _describe_revision(model: Model, checkpoint: Checkpoint | None) -> str:
-    note = describe_former_revision(type(model))
-    if checkpoint is not None and checkpoint.has_former_revision:
-        return f"{note}; to check that, start again with another checkpoint folder"
-    return note
 
 
 def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, int | None]:

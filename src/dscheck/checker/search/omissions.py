@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.revisions import list_advisory_properties, list_new_properties
 from dscheck.checker.rules.system import list_default_properties
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.checker.search.request import Request
     from dscheck.checker.traces.finding import Finding
+
+FAILED_ADVISORY: Final = "advisory, and false for this subclass"
 
 
 def list_advisory(model: Model, request: Request) -> list[str]:
@@ -42,7 +44,7 @@ def omit_properties(model: Model, request: Request, failed: Collection[str]) -> 
         return request
     reasons, remedies = [], []
     if failed:
-        reasons.append("false for this subclass, but specific to the catalogue's implementation")
+        reasons.append(FAILED_ADVISORY)
         remedies.append(f"see the counterexample with dscheck explore --property {next(iter(failed))}")
     if unsupported:
         reasons.append("not with symmetry reduction")

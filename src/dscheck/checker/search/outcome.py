@@ -72,7 +72,7 @@ class ModelOutcome(Outcome):
     account: Account = field(default_factory=Account)
     """The coverage, omissions and assumptions behind the verdict."""
     revision_note: str = ""
-    """A warning, if the catalogue has a later revision of the model."""
+    """A warning about the revision of the catalogue model, if another one may give another verdict."""
 
     def __post_init__(self) -> None:
         """Downgrade "holds" to "undecided" if the account does not support it."""

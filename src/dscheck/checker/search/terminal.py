@@ -8,6 +8,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.checker.search.profile import format_summary_rows, is_mostly_python
 from dscheck.common.formatting import format_duration, format_size, plural
 from dscheck.common.text import Line
@@ -28,9 +29,9 @@ def format_headline(result: Result) -> str:
     """Return the verdict and its scope in one line."""
     match result.verdict:
         case Verdict.HOLDS if result.undecided_by_depth:
-            return f"{result.model}: safety holds{_format_scope(result)}"
+            return f"{result.model}: safety holds{_format_scope(result)}{_format_exceptions(result)}"
         case Verdict.HOLDS:
-            return f"{result.model} holds{_format_scope(result)}"
+            return f"{result.model} holds{_format_scope(result)}{_format_exceptions(result)}"
         case Verdict.UNDECIDED if result.pruned and not result.states:
             return f"{result.model} is undecided: no initial state is within its bound"
         case Verdict.UNDECIDED if result.undecided_by_depth:
@@ -87,7 +88,7 @@ def format_warnings(result: Result) -> Iterator[str]:
     if result.checkpoint and not result.states and result.stop in ("time", "memory"):
         yield f"the limit was reached while loading {result.checkpoint}: allow more {result.stop}"
     if (omission := result.request.omission) is not None and result.finding is None:
-        yield f"not checked: {omission.what}; {omission.remedy}"
+        yield f"the verdict does not cover {omission.what}: {omission.remedy}"
     if result.revision_note:
         yield result.revision_note
     if result.checkpoint_error:
@@ -149,6 +150,12 @@ def _format_scope(result: Result) -> str:
     if result.pruned:
         return f" within its bound, in all {plural(result.states, 'state')}"
     return f" in all its {plural(result.states, 'state')}"
+
+
+def _format_exceptions(result: Result) -> str:
+    """Return the phrase for the advisory properties that are false."""
+    names = [omission.what for omission in result.account.left_out if FAILED_ADVISORY in omission.reason]
+    return f", apart from {', '.join(names)}" if names else ""
 
 
 def _is_fully_checked(result: Result) -> bool:

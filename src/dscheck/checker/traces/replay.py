@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision, find_uncorrected
+from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.finding import Finding
@@ -128,7 +128,7 @@ def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Repl
     """As `replay`; errors name `source` as the origin of the data."""
     trace, finding = read_saved_trace(saved, source)
     selected = saved.get("request", {}).get("properties")
-    if revision := find_uncorrected(type(model), read_saved_revision(saved)):
+    if revision := find_needed_revision(type(model), read_saved_revision(saved)):
         model = with_revision(model, revision)
     return _Replayer(model, trace, finding, None if selected is None else set(selected)).run()
 
