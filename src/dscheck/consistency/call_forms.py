@@ -24,7 +24,7 @@ from dscheck.consistency.interpretation import EXCUSED
 from dscheck.consistency.vacuity import build_call
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import FAIL, History
-from dscheck.histories.options import Effect, classify_options
+from dscheck.histories.options import UNKNOWN_EFFECTS, Effect, classify_options
 from dscheck.histories.values import NIL
 from dscheck.histories.watched_calls import KEY, WatchedCall, iter_watched, with_all_arguments
 from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification
@@ -71,7 +71,7 @@ def detect_call_form(history: History, specification: Specification) -> CallForm
     evidence = _try_calls(short, specification, guesses_keys=any(KEY in call.arguments for call in calls))
     if evidence.needs_all != evidence.refuses_all:
         return CallForm.ALL_ARGUMENTS if evidence.needs_all else CallForm.WITHOUT_OPTIONS
-    is_unknown = any(Effect.UNKNOWN in classify_options(call).values() for call in calls)
+    is_unknown = any(not UNKNOWN_EFFECTS.isdisjoint(classify_options(call).values()) for call in calls)
     is_unclear = evidence.is_unclear or evidence.needs_all or is_unknown
     return CallForm.EITHER if is_unclear else CallForm.WITHOUT_OPTIONS
 

@@ -24,7 +24,7 @@ def apply_initial_value(history: History, specification: Specification) -> tuple
     declared = history.hints.get("initial")
     initial = _find_initial_value(specification, declared)
     _reject_per_key_values(history, specification, initial)
-    if specification.name == "bank" and initial is None:
+    if isinstance(specification, SPECIFICATIONS["bank"]) and initial is None:
         inferred = Account(guesses=(Guess("initial", "any balances that fit the reads"),))
         history = replace(history, account=history.account + inferred)
     if same(initial, declared):

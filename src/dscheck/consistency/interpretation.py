@@ -22,6 +22,7 @@ from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.specification import REFUSED, Specification
 
 EXCUSED: Final = "the apparent violation may be due to"
+_CHECKED_BY_NAME: Final = ("log", "total-queue", "bank")
 _UNLIKELY_RESULT: Final = "a result that no call returns"
 
 
@@ -34,6 +35,16 @@ class Interpretation(NamedTuple):
 def is_own(model: str | Specification | None) -> bool:
     """Whether the model is a user's specification."""
     return isinstance(model, Specification) and type(model) is not SPECIFICATIONS.get(model.name)
+
+
+def name_for_checks(model: Specification) -> str:
+    """Return the name by which the checkers know a specification.
+
+    Some built-in types have checkers that do not call `step`. A user's own `step` must not be taken for them.
+    """
+    built_in = SPECIFICATIONS.get(model.name) if model.name in _CHECKED_BY_NAME else None
+    is_namesake = built_in is not None and type(model).step is not built_in.step
+    return f"user-defined {model.name}" if is_namesake else model.name
 
 
 def interpret(

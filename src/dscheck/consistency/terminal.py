@@ -16,6 +16,7 @@ from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.operation_formatting import format_location, format_value
 from dscheck.consistency.sessions import staleness
 from dscheck.consistency.witness_formatting import WitnessFormatter
+from dscheck.histories.errors import shorten_words
 from dscheck.histories.history import History
 
 if TYPE_CHECKING:
@@ -62,6 +63,12 @@ def format_headline(result: Verification) -> str:
 
 
 def format_report(result: Verification) -> Iterator[Line]:
+    headline, *details = _format_parts(result)
+    yield headline  # with the whole name of the file
+    yield from (Line(line.role, shorten_words(line.text)) for line in details)
+
+
+def _format_parts(result: Verification) -> Iterator[Line]:
     yield Line("good" if result.verdict is Verdict.HOLDS else "bad", format_headline(result))
     if result.abort_reason:
         return

@@ -31,7 +31,13 @@ from dscheck.consistency.call_forms import CallForm, check_in_form, detect_call_
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
 from dscheck.consistency.implications import Implications, propagate_verdicts
-from dscheck.consistency.interpretation import Interpretation, excuse_violations, interpret, is_own
+from dscheck.consistency.interpretation import (
+    Interpretation,
+    excuse_violations,
+    interpret,
+    is_own,
+    name_for_checks,
+)
 from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.isolation import check as isolation
 from dscheck.consistency.isolation.levels import LEVELS
@@ -221,7 +227,7 @@ def _check_history(
                 history, model = datatypes.apply_transaction_options(history, model)
                 transactional_type = datatypes.resolve_transactional(history, model)
                 model = None if transactional_type else datatypes.build_specification(history, model)
-            datatype = model.name if model else transactional_type or datatypes.detect(history)
+            datatype = name_for_checks(model) if model else transactional_type or datatypes.detect(history)
             checks = HistoryChecks(history, model, datatype, budget)
             results = checks.check_levels(requested) if requested else checks.check_all()
     except LimitReached as reached:
@@ -240,7 +246,7 @@ def _check_history(
     satisfied = (result.level for result in results if result.verdict is Verdict.HOLDS and not result.vacuous)
     return Verification(
         history=history,
-        datatype=datatype,
+        datatype=model.name if model else datatype,
         requested_levels=verdict_levels,
         level_results=tuple(results),
         strongest_satisfied=select_strongest(

@@ -18,7 +18,12 @@ _LONG_WORD: Final = re.compile(rf"\S{{{_MAX_WORD_CHARS},}}")
 
 def shorten_input(text: str) -> str:
     """Shorten a text that quotes the input, which may be of any length."""
-    return shorten(_LONG_WORD.sub(lambda word: shorten(word[0], _MAX_WORD_CHARS), text), _MAX_TEXT_CHARS)
+    return shorten(shorten_words(text), _MAX_TEXT_CHARS)
+
+
+def shorten_words(text: str) -> str:
+    """Shorten each very long word, such as a key or a value from the input."""
+    return _LONG_WORD.sub(lambda word: shorten(word[0], _MAX_WORD_CHARS), text)
 
 
 class HistoryError(DscheckError):

@@ -15,6 +15,7 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
+from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History, renumber_positions
 from dscheck.histories.not_found import LOOKUPS, READ_SYNONYMS, READS
 from dscheck.histories.values import NIL
@@ -32,7 +33,12 @@ class Effect(Enum):
     """It may permit more, such as a stale read."""
     DEFAULT = "a result that equals it may mean that nothing was found"
     CONDITION = "the write counts only if its condition was true"
+    UNCHECKED = "it may be a condition, which is not checked"
+    SPREADS = "it may change other keys"
     UNKNOWN = "its effect is unknown"
+
+
+UNKNOWN_EFFECTS: Final = frozenset({Effect.UNCHECKED, Effect.SPREADS, Effect.UNKNOWN})
 
 
 class Excuse(NamedTuple):
@@ -53,8 +59,10 @@ _GUARANTEE: Final = re.compile(
 """Harmless if the option is True; another value may ask for less."""
 _EXPIRY: Final = re.compile(r"\b(ttl|ex|px|exat|pxat|expire|expires|expiry|expiration|exptime|lease)\b")
 _RELAXING: Final = re.compile(r"\b(age|stale|cache|cached|noreply|serializable|replica|request id)\b")
+_OTHER_CONDITION: Final = re.compile(r"\b(if|unless|prev|expect|expected|dry)\b")
+_SPREADING: Final = re.compile(r"\b(recursive|recurse|prefix|cascade)\b")
 _NEEDS_PRESENCE: Final = {
-    **dict.fromkeys(("nx", "if_absent", "if_not_exists"), False),
+    **dict.fromkeys(("nx", "if_absent", "if_not_exists", "overwrite"), False),
     **dict.fromkeys(("xx", "if_exists", "prev_exist"), True),
 }
 """The conditions on a write, and whether the key must exist for it."""
@@ -80,7 +88,12 @@ def _classify(option: Option) -> Effect:
     if name == "default":
         return Effect.DEFAULT
     if name in _NEEDS_PRESENCE and (value or name != "prev_exist"):
-        return Effect.CONDITION if value else Effect.NONE
+        is_on = not value if name == "overwrite" else value
+        return Effect.CONDITION if is_on else Effect.NONE
+    if _OTHER_CONDITION.search(words):
+        return Effect.NONE if value is False and name != "prev_exist" else Effect.UNCHECKED
+    if _SPREADING.search(words):
+        return Effect.SPREADS
     if _EXPIRY.search(words):
         return Effect.EXPIRES
     if _RELAXING.search(words):
@@ -103,26 +116,29 @@ def without_options(history: History, *, starts_empty: bool) -> tuple[History, d
     effects = {row: classify(call) for row, call in iter_watched(history)}
     resolved, unclear = _resolve_outcomes(history, effects, starts_empty=starts_empty)
     counts, excuses = Counter[tuple[str, Effect, bool]](), dict[int, Excuse]()
-    amounts = _find_amounts(history)
+    amounts, spreading = _find_amounts(history), ""
     keys = history.key.tolist()
     beyond_expiry = {
         keys[row] for row in effects if set(effects[row].values()) - {Effect.NONE, Effect.EXPIRES}
     }
     for row, options in effects.items():
         for name, effect in options.items() if history.outcome[row] != FAIL else ():
-            is_unclear = effect is Effect.CONDITION and row in unclear
-            may_hide = is_unclear or (effect is Effect.UNKNOWN and (row, name) in amounts)
-            counts[name, Effect.UNKNOWN if is_unclear else effect, may_hide] += 1
-            if effect in (Effect.EXPIRES, Effect.RELAXES, Effect.UNKNOWN):
-                excuses[keys[row]] = Excuse(
-                    f"the option {name}, which was left out", keys[row] not in beyond_expiry
-                )
+            known = Effect.UNCHECKED if effect is Effect.CONDITION and row in unclear else effect
+            may_hide = known is Effect.UNCHECKED or (known is Effect.UNKNOWN and (row, name) in amounts)
+            counts[name, known, may_hide] += 1
+            cause = f"the option {shorten_input(name)}, which was left out (see `ignore=` of `watch`)"
+            if effect is Effect.SPREADS:
+                spreading = cause
+            elif effect not in (Effect.NONE, Effect.DEFAULT, Effect.CONDITION):
+                excuses[keys[row]] = Excuse(cause, keys[row] not in beyond_expiry)
+    if spreading:
+        excuses = dict.fromkeys(keys, Excuse(spreading))
     left_out = tuple(
         Omission(
-            f"{plural(count, 'use')} of the option {name}",
+            f"{plural(count, 'use')} of the option {shorten_input(name)}",
             count,
             effect.value,
-            _REMEDY if effect is Effect.UNKNOWN else "",
+            _REMEDY if effect in UNKNOWN_EFFECTS else "",
             may_hide_violation=may_hide,
         )
         for (name, effect, may_hide), count in counts.items()
@@ -182,8 +198,10 @@ def _resolve_outcomes(
         stored = set(history.argument[rows].tolist()) if starts_empty and only_stores[rows].all() else None
         for row, exists, is_absent in zip(rows.tolist(), may_exist, may_be_absent, strict=True):
             if row in conditions:
-                outcome[row] = INFO if exists and is_absent else OK if exists == conditions[row] else FAIL
-                result[row] = NIL
+                applies = exists == conditions[row]
+                is_contradicted = result[row] == history.values.code(not applies)  # by a Boolean result
+                is_unclear = (exists and is_absent) or is_contradicted
+                outcome[row], result[row] = INFO if is_unclear else OK if applies else FAIL, NIL
             elif row in defaults and is_absent:
                 is_ambiguous = exists and (stored is None or result[row] in stored)
                 outcome[row], result[row] = INFO if is_ambiguous else OK, NIL

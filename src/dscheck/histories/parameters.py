@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence
-from itertools import count
 from typing import Any, Final, NamedTuple
 
 from dscheck.histories.formats.encoding import from_json
@@ -78,15 +77,16 @@ class Parameters:
         """Assign the arguments of a call to their roles."""
         names = [*self._positional, *[""] * len(args)]
         named = dict(zip(self._positional, args, strict=False)) | dict(keywords)
-        positional = list(zip(names, args, strict=False))[self._skipped :]
-        values = [value for name, value in positional if self._is_value(name)]
         order = sorted(keywords, key=lambda name: names.index(name) if name in names else len(names))
-        indices = {name: len(values) + index for index, name in enumerate(filter(self._is_value, order))}
-        values += [keywords[name] for name in indices]
-        arguments, next_index = list[int | str | Option](), count()
-        for name, value in (*positional, *keywords.items()):
+        pairs = [
+            *list(zip(names, args, strict=False))[self._skipped :],
+            *((name, keywords[name]) for name in order),
+        ]
+        values, arguments = list[Any](), list[int | str | Option]()
+        for name, value in pairs:
             if self._is_value(name):
-                arguments.append(indices[name] if name in indices else next(next_index))
+                arguments.append(len(values))
+                values.append(value)
             elif name != self._key:
                 arguments.append(Option(name, _to_storable(value)))
             elif name != KEY:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import re
+import sys
 from asyncio import QueueEmpty
 from queue import Empty
 from typing import Any, Final
@@ -23,6 +24,7 @@ _NETWORK_ERRORS: Final = (
 _TRANSIENT: Final = re.compile(
     r"time.?d?.?out|deadline|connect|unavailable|unreachable|network|socket|gaierror|transport|broken.?pipe"
     r"|cancel|leader|quorum|partitioned|busy|overload|throttl|try.?again|temporar|transient|retry|incompleteread"
+    r"|inject|flak|chaos|simulat|locked|internal.?server"
 )
 _MAX_CAUSES: Final = 5
 
@@ -53,7 +55,15 @@ def may_mean_not_found(error: BaseException, key: Any, *, has_no_effect: bool) -
         message = message.replace(key.lower(), "")
     if is_not_found_error(message):
         return True
-    return not (has_no_effect or _TRANSIENT.search(message) or _has_transient_cause(error))
+    is_fault = _is_standard_fault(error) or _TRANSIENT.search(message) or _has_transient_cause(error)
+    return not (has_no_effect or is_fault)
+
+
+def _is_standard_fault(error: Exception) -> bool:
+    """Whether it is one of the standard library's exceptions for a failure of the system."""
+    package = type(error).__module__.partition(".")[0]
+    is_system_error = isinstance(error, OSError | RuntimeError) or package == "sqlite3"
+    return is_system_error and package in sys.stdlib_module_names
 
 
 def _get_message(error: Exception) -> str:

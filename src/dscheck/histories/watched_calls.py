@@ -38,7 +38,7 @@ class WatchedCall:
     """The details of a call. Calls that differ only in their key and argument share an instance."""
 
     arguments: tuple[int | str | Option, ...] = ()
-    """The arguments in the caller's order: an index into the operation's argument, KEY, or an option."""
+    """The arguments in the order of the parameters: an index into the argument, KEY, or an option."""
     ignored: tuple[str, ...] = ()
     """The options that have no effect: they have their default value, or the user said so."""
     method: str = ""

@@ -84,6 +84,8 @@ class PartitionPlan:
         calls = partitioned.watched.calls
         if is_own(model) and (sample.key == NIL).any() and any(KEY in call.arguments for call in calls):
             raise refuse(sample, ALL_ARGUMENTS, IN_MEMORY_ADVICE)
+        if any(Effect.SPREADS in classify_options(call).values() for call in calls):
+            raise refuse(sample, "an option may change other keys", IN_MEMORY_ADVICE)
         names = {name: name for name in partitioned.sample.functions}
         for old, new in zip(recorded.function, sample.function, strict=True):
             names[recorded.functions[old]] = sample.functions[new]

@@ -22,6 +22,7 @@ from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency import databases
+from dscheck.consistency.interpretation import name_for_checks
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -208,9 +209,9 @@ class _Aggregator:
     def _merge_accounts(self) -> Account:
         """Sum over the partitions. Vacuity is decided for the whole history, as it is in memory."""
         specification = self.plan.specification
-        sample_account = build_account(self.partitioned.sample, specification.name, specification)
+        sample_account = build_account(self.partitioned.sample, name_for_checks(specification), specification)
         activity = sum((result.activity for result in self.results), Activity())
-        untested = activity.list_doubts(specification.name, specification)
+        untested = activity.list_doubts(name_for_checks(specification), specification)
         outcomes = self._count_outcomes()
         return replace(
             sample_account,

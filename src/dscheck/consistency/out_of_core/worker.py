@@ -15,7 +15,7 @@ from dscheck.common.option_names import OptionFormatter, format_keyword, use_for
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.alternative_readings import clear_doubts
 from dscheck.consistency.call_forms import CallForm, detect_call_form
-from dscheck.consistency.interpretation import excuse_violations, is_own
+from dscheck.consistency.interpretation import excuse_violations, is_own, name_for_checks
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
 from dscheck.consistency.linearizability.check import check, evict_table
 from dscheck.consistency.linearizability.near_linear.datatype import cite
@@ -86,7 +86,7 @@ def _check(task: PartitionTask) -> PartitionResult:
     _, [result] = clear_doubts(
         Account(), history, [result], lambda other: recheck(plan.interpret(other).history)
     )
-    activity = measure_activity(history, plan.specification.name, plan.specification, recheck)
+    activity = measure_activity(history, name_for_checks(plan.specification), plan.specification, recheck)
     if partition.is_continued:
         activity += measure_cut(history)
     evict_table(plan.specification)

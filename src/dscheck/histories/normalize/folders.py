@@ -7,7 +7,7 @@ import os
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
-from itertools import pairwise
+from itertools import islice, pairwise
 from pathlib import Path
 from typing import Final
 
@@ -158,8 +158,8 @@ def report_skipped_files(others: Sequence[Path], first_read: Path, score: Scorer
     ]
     rest = [path for path in others if path not in similar]
     for paths, may_hide in ((rest, False), (similar, True)):
-        names = ", ".join(path.name for path in paths[:_MAX_LISTED_FILES]) + (
-            ", ..." if paths[_MAX_LISTED_FILES:] else ""
-        )
+        shown = (os.path.relpath(path, first_read.parent) if path in copies else path.name for path in paths)
+        listed = list(islice(shown, _MAX_LISTED_FILES))
+        names = ", ".join([*listed, "..."] if len(paths) > len(listed) else listed)
         remedy = "list the history's files explicitly" if may_hide else ""
         yield count_omission(len(paths), "file", f"in the folder: {names}", remedy=remedy, may_hide=may_hide)
