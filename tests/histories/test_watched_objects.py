@@ -142,3 +142,41 @@ def test_a_specification_is_not_taken_for_the_built_in_one_of_its_name(name, off
     result = verify([(0, "send", "a", 0), (0, "send", "b", offset)], model=Offsets())
     assert (str(result.verdict), result.datatype) == (verdict, name)
     assert "balances" not in str(result)
+
+
+class Collection(list):
+    def push(self, item, priority=0):
+        self.append(item)
+
+    def add(self, *items):
+        self.extend(items)
+
+    def read(self):
+        return set(self)
+
+
+class Steps:
+    total = 0
+
+    def inc(self, step=10):
+        self.total += step
+
+    def read(self):
+        return self.total
+
+
+@pytest.mark.parametrize(
+    ("target", "use", "parameter"),
+    [
+        (Collection, lambda one: (one.push(1), one.push(2), one.pop(0), one.pop()), "index"),
+        (Collection, lambda one: (one.push(1, priority=5), one.pop()), "priority"),
+        (Collection, lambda one: (one.add("a"), one.add("b", "c"), one.read()), "items"),
+        (Steps, lambda one: (one.inc(), one.read()), "step"),
+    ],
+)
+def test_a_parameter_that_the_data_type_lacks_is_listed_and_causes_no_false_alarm(target, use, parameter):
+    recorder = Recorder()
+    use(recorder.watch(target()))
+    result = verify(recorder.history)
+    assert str(result.verdict) == "undecided"
+    assert f"option {parameter} (the data type has no such parameter)" in str(result)

@@ -75,7 +75,9 @@ def leave_out_extras(
         if all_arguments:
             history = replace(with_all_arguments(history), watched=None)
         else:
-            history, excuses = without_options(history, starts_empty=_starts_empty(history, model))
+            history, excuses = without_options(
+                history, starts_empty=_starts_empty(history, model), is_built_in=not is_own(model)
+            )
     kept = drop_status_calls(history, functions)
     if kept is not history and "empty" not in functions:
         excuses |= dict.fromkeys(

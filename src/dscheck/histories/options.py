@@ -35,6 +35,7 @@ class Effect(Enum):
     CONDITION = "the write counts only if its condition was true"
     UNCHECKED = "it may be a condition, which is not checked"
     SPREADS = "it may change other keys"
+    EXTRA = "the data type has no such parameter"
     UNKNOWN = "its effect is unknown"
 
 
@@ -103,11 +104,14 @@ def _classify(option: Option) -> Effect:
     return Effect.NONE if _HARMLESS.search(words) else Effect.UNKNOWN
 
 
-def without_options(history: History, *, starts_empty: bool) -> tuple[History, dict[int, Excuse]]:
+def without_options(
+    history: History, *, starts_empty: bool, is_built_in: bool = True
+) -> tuple[History, dict[int, Excuse]]:
     """List the options as left out, and decide what conditional writes and reads with a default did.
 
     Args:
         starts_empty: whether no key exists before its first write.
+        is_built_in: whether the data type is built in, and so lacks the `extras` of a call too.
 
     Returns:
         The history, and for each key with an option that could explain a violation, that option.
@@ -121,8 +125,10 @@ def without_options(history: History, *, starts_empty: bool) -> tuple[History, d
     beyond_expiry = {
         keys[row] for row in effects if set(effects[row].values()) - {Effect.NONE, Effect.EXPIRES}
     }
-    for row, options in effects.items():
-        for name, effect in options.items() if history.outcome[row] != FAIL else ():
+    for row, call in iter_watched(history):
+        extras = dict.fromkeys(call.extras if is_built_in else (), Effect.EXTRA)
+        beyond_expiry |= {keys[row]} if extras else set()
+        for name, effect in (effects[row] | extras).items() if history.outcome[row] != FAIL else ():
             known = Effect.UNCHECKED if effect is Effect.CONDITION and row in unclear else effect
             may_hide = known is Effect.UNCHECKED or (known is Effect.UNKNOWN and (row, name) in amounts)
             counts[name, known, may_hide] += 1

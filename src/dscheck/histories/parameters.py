@@ -18,6 +18,7 @@ _KEYED: Final = {"get", "set", "put", "delete", "read", "write", "load", "store"
 _KEY_NAMES: Final = {"name", "names", "keys", "k", "path"}
 _STANDARD: Final = _READS | _KEYED | {"enqueue", "push", "insert", "append", "add", "put_nowait", "cas"}
 """The functions whose optional parameters are options, unless they are named like a value."""
+_COUNTING: Final = {"add", "inc", "incr", "increment", "dec", "decr", "decrement"}
 _VALUE_NAMES: Final = {
     *("value", "val", "v", "item", "element", "data", "obj", "message", "payload", "x", "index", "priority"),
     *("amount", "delta", "n", "by", "step", "count", "old", "new", "expected", "offset"),
@@ -61,6 +62,7 @@ class Parameters:
         self._name, self._ignored = name, ignored
         self._defaults = {one.name: one.default for one in parameters}
         self._positional = [one.name for one in parameters if one.kind <= one.VAR_POSITIONAL]
+        self._variadic = next((one.name for one in parameters if one.kind is one.VAR_POSITIONAL), "")
         self._required = {one.name for one in parameters if one.default is one.empty}
         names = [one.name for one in parameters if one.name not in ("self", "cls")]
         operands = [one for one in names if one in self._required or one not in _OPTION_NAMES | _CONDITIONS]
@@ -98,8 +100,23 @@ class Parameters:
             values[0] if len(values) == 1 else values or None,
             named.get(self._key),
             named.get("default") if self._name in _READS else None,
-            WatchedCall(() if is_plain else tuple(arguments), ignored),
+            WatchedCall(() if is_plain else tuple(arguments), ignored, extras=self._list_extras(pairs)),
         )
+
+    def _list_extras(self, pairs: Sequence[tuple[str, Any]]) -> tuple[str, ...]:
+        """Return the parameters other than options that a built-in data type would misread in a call."""
+        passed = [name for name, _ in pairs if self._is_value(name)]
+        if self._name in _COUNTING and not passed:  # it would count as 1
+            omitted = (name for name in self._defaults if name in _VALUE_NAMES)
+            return tuple(
+                name for name in omitted if type(default := self._defaults[name]) is int and default != 1
+            )
+        if self._name not in _STANDARD - {"cas"} or (self._variadic and self._name in _KEYED):
+            return ()
+        extras = passed if self._name in _READS else passed[1:]
+        # The values of `*items` after the first have no name.
+        names = (name or self._variadic for name in extras if name not in self._required)
+        return tuple(dict.fromkeys(filter(None, names)))
 
     def _is_ignored(self, name: str, value: Any) -> bool:
         """Whether an option has no effect: the user says so, or it has its default value."""

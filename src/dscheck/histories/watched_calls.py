@@ -45,6 +45,8 @@ class WatchedCall:
     """The method's name, if the operation has another one."""
     result: tuple[Any, ...] = ()
     """What the caller got, if the operation's result may differ from it."""
+    extras: tuple[str, ...] = ()
+    """Parameters that belong to the argument, but that no built-in data type has, such as an index of pop."""
     error: str = ""
     """The type of an exception that may mean "not found". A file has it in the field `error`."""
 
@@ -70,6 +72,7 @@ class WatchedCall:
             {one.name: to_json(one.value)} if isinstance(one, Option) else one for one in self.arguments
         ]
         data = {"arguments": arguments, "ignored": list(self.ignored), "method": self.method}
+        data["extras"] = list(self.extras)
         return {name: part for name, part in data.items() if part} | (
             {"result": to_json(self.result[0])} if self.result else {}
         )
@@ -80,9 +83,13 @@ class WatchedCall:
         match {"arguments": [], "ignored": [], "method": "", **data} if isinstance(data, dict) else None:
             case {"arguments": list(arguments), "ignored": list(ignored), "method": str(method), **rest}:
                 indices = sorted(one for one in arguments if type(one) is int)
-                if rest.keys() <= {"result"} and indices == list(range(len(indices))):
+                extras: Any = rest.pop("extras", [])
+                has_names = isinstance(extras, list) and all(isinstance(name, str) for name in extras)
+                if rest.keys() <= {"result"} and indices == list(range(len(indices))) and has_names:
                     result = tuple(map(from_json, rest.values()))
-                    return cls(tuple(map(_parse_argument, arguments)), tuple(ignored), method, result)
+                    return cls(
+                        tuple(map(_parse_argument, arguments)), tuple(ignored), method, result, tuple(extras)
+                    )
         raise ValueError(data)
 
 

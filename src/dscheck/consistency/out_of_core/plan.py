@@ -98,6 +98,7 @@ class PartitionPlan:
             names,
             partitioned.has_ties,
             may_cut=not is_own(model)
+            and not any(call.extras for call in calls)
             and all(effect is Effect.NONE for call in calls for effect in classify_options(call).values()),
             workload=workload,
             requires_availability=availability.LEVEL in levels,
