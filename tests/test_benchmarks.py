@@ -27,6 +27,7 @@ def ignore_progress(_: str) -> None:
     pass
 
 
+@pytest.mark.slow
 def test_catalogue_row_has_the_mutants_and_the_state_count() -> None:
     from benchmarks.catalogue import HEAD, row
 
@@ -296,6 +297,7 @@ def test_only_the_symmetry_row_visits_fewer_states() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_an_undeclared_reduction_fails_the_run() -> None:
     from benchmarks.explore import spaces, suite
     from benchmarks.explore.comparison import run_comparison
@@ -406,6 +408,7 @@ def test_history_from_a_pipe_is_checked_out_of_core() -> None:
     assert "holds      10,000 keys, 200,000 operations" in printed
 
 
+@pytest.mark.slow
 def test_different_sets_are_not_compared() -> None:
     from benchmarks.process import BenchmarkError
     from benchmarks.symbolic.jobs import Comparison, run_comparison

@@ -156,6 +156,7 @@ def test_output_of_another_kind_is_not_replaced() -> None:
     assert_refused("verify --html saved.json client2.jsonl")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "command",
     [

@@ -232,6 +232,7 @@ def test_ctrl_c_gives_an_undecided_result() -> None:
     assert "then it was interrupted" in output
 
 
+@pytest.mark.slow
 def test_closed_stdout_does_not_change_the_exit_code() -> None:
     with popen("explore", "two_phase_commit", "--nodes", "2") as process:
         assert process.stdout is not None

@@ -115,6 +115,7 @@ def test_redirected_stdin_counts_as_an_input(here: Path) -> None:
     assert (here / "run.jsonl").read_text("utf-8") == RUN
 
 
+@pytest.mark.slow
 def test_report_goes_to_stderr_when_json_goes_to_dev_stdout(here: Path) -> None:
     with (here / "result.json").open("w") as result:
         process = popen("explore", "./mine.py", "--json", "/dev/stdout", stdout=result.fileno())

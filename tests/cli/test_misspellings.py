@@ -9,7 +9,7 @@ import pytest
 from command import dscheck
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("command", "model"),
     [

@@ -39,7 +39,7 @@ def test_describes_a_model_in_a_file() -> None:
     assert result.output.splitlines()[:2] == ["Stuck", "  A climber above the top cannot come down."]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     ("query", "model", "mutant"),
     [
@@ -59,6 +59,7 @@ def test_search_finds_models_by_keyword(query: list[str], model: str, mutant: st
     assert mutant is None or second.startswith(f"  {mutant} ")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("query", ["xylophone", "the", ""])
 def test_search_rejects_unknown_and_common_words(query: str) -> None:
     refused = dscheck("models", "--search", query)
@@ -71,6 +72,7 @@ def test_describes_several_models_in_order() -> None:
     assert lines.index("Raft") < lines.index("Paxos")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_small_search_uses_few_imports_and_little_memory() -> None:
     """Its running time is measured by the benchmarks."""

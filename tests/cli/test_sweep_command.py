@@ -30,7 +30,7 @@ def test_every_combination_is_searched() -> None:
     assert result.exit_code == 0
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "message", "args"),
     [

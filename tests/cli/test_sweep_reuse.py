@@ -76,7 +76,7 @@ def prepare(project, kind):
     return name, after
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", READS)
 def test_a_changed_input_is_noticed(kind, project):
     name, after = prepare(project, kind)

@@ -109,6 +109,7 @@ def test_a_file_does_not_become_standard_output(tmp_path: Path) -> None:
     assert json.loads((tmp_path / "result.json").read_text("utf-8"))["verdict"] == "holds"
 
 
+@pytest.mark.slow
 def test_broken_pipe_is_not_an_error(tmp_path: Path) -> None:
     with popen("models") as process:
         assert process.stdout is not None

@@ -29,7 +29,7 @@ def as_released(model, release):
     return at_revision(model, min(LATEST_REVISION[release], find_revision(model)))
 
 
-@pytest.mark.sampled(20)
+@pytest.mark.sampled(60)
 @each(checkpoints.list_names)
 def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
     folder = checkpoints.extract(RELEASES / release, name, tmp_path)
@@ -49,7 +49,7 @@ def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
     assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
 
 
-@pytest.mark.sampled(40)
+@pytest.mark.sampled(120)
 @each(counterexamples.list_names)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)

@@ -60,6 +60,7 @@ def update(file: Path, **fields) -> None:
     file.write_text(json.dumps({name: value for name, value in data.items() if fields.get(name, 1)}))
 
 
+@pytest.mark.sampled(2)
 def test_a_damaged_file_is_named_and_left_alone(stored):
     file, command = stored
     intact = file.read_bytes()
@@ -80,6 +81,7 @@ def test_a_newer_version_is_refused(stored):
     assert f"up to version {version}: upgrade dscheck" in done.output
 
 
+@pytest.mark.sampled(2)
 def test_a_file_without_a_version_has_the_first(stored):
     file, command = stored
     expected = dscheck(*command).exit_code

@@ -88,7 +88,7 @@ def test_an_object_separates_parameter_and_option():
     assert (result.states, result.checkpoint) == (4, "kept")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", LATER)
 def test_later_flags_go_to_the_model(name):
     model = model_with(name)

@@ -19,7 +19,7 @@ ANSWERS = {
 }
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", ANSWERS)
 def test_a_stored_file_gives_the_same_answer(name):
     assert answer(RELEASES / name) == ANSWERS[name]

@@ -47,6 +47,7 @@ def left_out(result):
     return [omission.what for omission in result.account.left_out]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
     result = explore(KeepsAll, engine=engine, losses=0, duplicates=0)
@@ -153,6 +154,7 @@ class AbortsAfterCommit(Saga):
         t.state = "giving up"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("redefined", [None, "sometimes", "always"])
 def test_a_required_property_counts_unless_the_subclass_removes_an_original_one(redefined):
     original = explore(at_revision(Saga, 1), services=1).properties
@@ -184,6 +186,7 @@ def test_a_mutant_is_caught_by_the_property_that_it_names():
     assert explore(Grows).finding.name == "within_window"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("name", "member"),
     [
@@ -294,6 +297,7 @@ class HasAMixinLast(IdempotentReceiver, Helpers):
         return self.resend() and super().may_send(s, number)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "model", [Flooded, OwnBudget, Ordered, CountsDuplicates, HasAHelper, HasAnotherHelper, HasAMixinLast]
 )
@@ -367,6 +371,7 @@ def test_new_budgets_and_actions_can_be_replaced():
     assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 2)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("name", "names"),
     [

@@ -50,6 +50,7 @@ def missing(release: Path, name: str) -> set[str]:
     return ungrouped(listed(release, name)) - set(getattr(other_surface, name)())
 
 
+@pytest.mark.sampled(3)
 @each_release
 def test_python_names_keep_working(release):
     assert broken(release) == {}
@@ -66,6 +67,7 @@ def written_today(kind: str) -> set[str]:
     return set(other_surface.json_fields(kind))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "kind",
     [

@@ -33,7 +33,7 @@ def is_inconclusive(file, function, **options):
     return result.verdict is Verdict.UNDECIDED and function in result.sentence()
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(("datatype", "level"), [(name, level) for name in LEVELS for level in LEVELS[name]])
 def test_an_unknown_function_makes_the_check_inconclusive(datatype, level, tmp_path):
     write, seen, _ = PAIRS[datatype]
@@ -112,6 +112,7 @@ def generate_serial(random, kind, *, stale):
     return builder.build()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("kind", ["w", "append", "add"])
 def test_a_transaction_without_steps_excuses_only_what_it_could_have_written(kind):
     random, verdicts = Random(kind), set()

@@ -132,6 +132,7 @@ def generate_events(rng: random.Random, keys: list[Any]) -> Iterator[dict[str, A
         yield {"type": phase, "process": process, "f": f, "key": keys[key], "value": value, "time": time}
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("way", ["line", "time", "jepsen"])
 def test_agrees_when_keys_are_cut_by_time(way: str, tmp_path: Path) -> None:
     cuts = 0

@@ -53,7 +53,7 @@ def with_outcome(operation, outcome):
     return {**operation, "type": outcome, **({"result": None} if "f" in operation else {})}
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("outcome", ["fail", "info"])
 @pytest.mark.parametrize("datatype", PAIRS)
 def test_failures_that_leave_nothing_to_check_are_undecided(datatype, outcome, tmp_path):
@@ -79,6 +79,7 @@ def test_a_write_that_timed_out_counts_once_it_was_seen(datatype, tmp_path):
     assert verify(save_history(tmp_path, [with_outcome(write, "info"), seen]), model=datatype)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("datatype", PAIRS)
 def test_a_read_after_a_failed_write_tests_the_rollback(datatype, tmp_path):
     write, seen, initial = PAIRS[datatype]

@@ -46,7 +46,7 @@ def test_a_drained_queue_agrees_with_brute_force_counting() -> None:
     assert len(outcomes) == 4
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["queue", "unordered-queue"])
 def test_a_lost_or_duplicated_element_is_not_linearizable(name: str) -> None:
     random, violations = Random(2), 0

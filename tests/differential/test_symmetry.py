@@ -61,7 +61,7 @@ def summarise(result: Result) -> list[Any]:
     ]
 
 
-@pytest.mark.sampled(50)
+@pytest.mark.sampled(150)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_reduction_preserves_catalogue_results(model: type[Model], params: dict[str, Any]) -> None:
     compare(model(**params), states=scale_count(5_000))

@@ -137,7 +137,7 @@ def test_a_folder_of_cobra_logs_is_one_history() -> None:
     assert 0 < history.hints["notes"]["reads of other files"] < per_file_total
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize("pattern", ["**/*.bincode", "**/yugabyte.txt", "**/sample_history.txt"])
 def test_corpus_registers_start_at_zero(pattern: str) -> None:

@@ -117,7 +117,7 @@ def mutate(sample: bytes, rng: random.Random) -> bytes:
     return bytes(data)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(("name", "sample"), ALL)
 def test_mutated_samples_never_crash(name: str, sample: bytes) -> None:
     rng = random.Random(name)

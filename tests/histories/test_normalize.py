@@ -43,7 +43,7 @@ def generate_rows(random: Random, *, is_stale: bool) -> list[dict]:
     return rows
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("seed", range(120))
 def test_verdict_does_not_depend_on_the_form(seed, tmp_path, monkeypatch):
     random = Random(seed)
@@ -61,7 +61,7 @@ def test_verdict_does_not_depend_on_the_form(seed, tmp_path, monkeypatch):
     assert verify(history).verdict == (Verdict.VIOLATED if seed % 2 else Verdict.HOLDS)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("seed", range(24))
 def test_streaming_formats_are_normalised_out_of_core(seed, tmp_path):
     random, lines = Random(seed), []

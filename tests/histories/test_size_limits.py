@@ -97,7 +97,7 @@ def test_a_limit_is_a_positive_number(tmp_path, wrong):
         read(write_file(tmp_path, LINE), max_line=wrong)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(6)
 @pytest.mark.usefixtures("small_defaults")
 @pytest.mark.parametrize("piped", [False, True])
 @pytest.mark.parametrize("unit", [b"a", b"\n", LINE])

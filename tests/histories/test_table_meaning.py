@@ -165,6 +165,7 @@ def test_functions_are_renamed_once_by_every_command(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("column", ["status", "error", "answer_kind"])
 @pytest.mark.parametrize(
     ("rows", "meaning", "verdict"),

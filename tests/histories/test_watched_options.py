@@ -144,6 +144,7 @@ class Cell(Specification):
         return state if call.returned(state) else REFUSED
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
 @pytest.mark.parametrize("model", [Directory(), Entries()], ids=["unpacking", "opaque"])
 def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, check):
@@ -231,7 +232,7 @@ def test_own_specification_need_not_take_a_timeout(job, check):
     assert check(recorder, model=Jobs()) == "violated"
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize("model", [None, Cell()], ids=["built-in", "own"])
 @pytest.mark.parametrize(
     ("options", "ignore", "lost", "verdict"),
@@ -358,6 +359,7 @@ def test_a_timeout_or_a_lost_connection_is_indeterminate(error):
     assert verify(record_error(error, "x").history, functions="load=get")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("key", "verdict"), [("x", "undecided"), ("y", "holds")])
 @pytest.mark.parametrize("no_effect", [(), Exception])
 def test_errors_of_a_read_of_own_specification(key, verdict, no_effect, check):

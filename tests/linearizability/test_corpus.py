@@ -45,6 +45,7 @@ def test_elle_cli_registers_match_their_labels() -> None:
         assert check_file(row["file"]).verdict is expected, row["file"]
 
 
+@pytest.mark.sampled(2)
 @needs_corpus
 @pytest.mark.parametrize(
     ("name", "verdict"),

@@ -78,7 +78,7 @@ def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
         assert explore(model, engine=engine).verdict is not Verdict.HOLDS, seed
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", LIVENESS)
 def test_random_bounds_agree_with_the_oracle(kind, engine):
@@ -106,7 +106,7 @@ def liveness_mutants():
                 yield pytest.param(model_class(name), mutant, id=f"{name}-{mutant.__name__}")
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(("correct", "mutant"), list(liveness_mutants()))
 def test_no_depth_hides_a_mutant_of_the_catalogue(correct, mutant):
     for depth in range(100):

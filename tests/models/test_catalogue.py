@@ -38,7 +38,7 @@ def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) ->
     assert result.never_enabled == () or count != model.pinned[-1], "the largest size enables every action"
 
 
-@pytest.mark.sampled(52)
+@pytest.mark.sampled(156)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=format_test_id)
 def test_mutant_violates_its_declared_property(mutant: type[Model], tmp_path: Path) -> None:
     assert mutant.caught is not None
@@ -71,7 +71,7 @@ def test_mutant_is_caught_at_the_default_size_unless_another_is_advised(mutant: 
     assert result.finding.kind != "sometimes" or result.finding.name == mutant.breaks
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("model", CATALOGUE, ids=format_test_id)
 def test_every_model_has_properties_and_goals(model: type[Model]) -> None:
     assert all(variant.__doc__ for variant in (model, *model.mutants))

@@ -58,6 +58,7 @@ class NeverLoads(WriteThrough):
     load = None
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("model", "violated"),
     [

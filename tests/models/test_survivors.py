@@ -50,7 +50,7 @@ def test_every_reason_names_an_existing_mutation(name: str) -> None:
     assert [pattern for pattern in patterns if not any(survivors.matches(pattern, key) for key in keys)] == []
 
 
-@pytest.mark.sampled(26)
+@pytest.mark.sampled(52)
 @pytest.mark.parametrize("name", models.names())
 def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
     smallest = min(model_class(name).pinned, key=lambda count: count.states)

@@ -135,6 +135,7 @@ def test_accepts_truth_values(expression: str) -> None:
     assert explore(Conditions(expression=expression, method="require")).states == 3
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("expression", [*ALWAYS_TRUE, *NOT_BOOLEAN])
 def test_property_must_return_a_bool(expression: str) -> None:
     with pytest.raises(

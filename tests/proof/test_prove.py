@@ -91,6 +91,7 @@ def test_a_lemma_makes_the_invariant_inductive() -> None:
     assert proof.audited > 0
 
 
+@pytest.mark.slow
 def test_k_induction_proves_more_than_induction() -> None:
     """From an unreachable state without predecessors, three steps lead to `at == 3`."""
 

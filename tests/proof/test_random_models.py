@@ -105,6 +105,7 @@ def test_agrees_with_brute_force(program: Program, search: int, k: int) -> None:
     compare(lambda: build_with_lemma(program), search, k)
 
 
+@pytest.mark.slow
 @settings(RELAXED)
 @given(guarded.GUARDED, st.sampled_from((1, MAX_STATES)), st.integers(1, 3))
 def test_agrees_with_brute_force_when_most_states_are_unreachable(

@@ -128,7 +128,7 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 @pytest.mark.parametrize(
     ("workload", "function"), [(workload, name) for workload in WORKLOADS for name in FUNCTIONS[workload]]
 )
-@pytest.mark.sampled(17)
+@pytest.mark.sampled(51)
 def test_a_function_that_always_fails_never_holds(record, workload: str, function: str, outcome: str) -> None:
     assert verify(record(workload, function.__eq__, outcome)).verdict is not Verdict.HOLDS
 

@@ -56,7 +56,7 @@ def record_and_verify(
     return verify(history).verdict
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("workload", [workload for workload in WORKLOADS if workload != "lease"])
 @pytest.mark.parametrize(
     ("name", "level"),

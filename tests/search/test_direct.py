@@ -205,6 +205,7 @@ class Note(Message):
     hops: int
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("kind", ["set", "bag", "persistent", "fifo"])
 def test_messages_in_flight_are_read_before_and_after_sending(kind: str) -> None:
     class Relay(Model):

@@ -67,6 +67,7 @@ class Forgetful(Careful):
     crashes: int = budget("crash", 1)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("options", [{}, {"workers": 1}, {"engine": "symbolic"}, {"walks": 50}])
 def test_the_violating_step_ends_the_trace(options: dict[str, object]) -> None:
     result = explore(Terms(), **options)  # type: ignore[arg-type]

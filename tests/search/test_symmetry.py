@@ -158,6 +158,7 @@ def test_tie_breaking_by_name_is_detected_during_the_search() -> None:
     assert get_refusal(reduced).endswith(", after 4 steps")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("which", range(3))
 def test_a_property_that_names_a_node_is_checked_for_that_node(which: int) -> None:
     full, reduced = compare_with_full_search(NamesOne, which=which)

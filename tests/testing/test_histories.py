@@ -33,7 +33,7 @@ def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
     verify(data.draw(histories(datatype, keys=2))).check()
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.sampled(39)
 @pytest.mark.parametrize("level", LEVELS)
 @given(st.data())
 def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObject) -> None:
@@ -41,7 +41,7 @@ def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObjec
     verify(data.draw(histories(datatype, consistency=level)), consistency=[level]).check()
 
 
-@pytest.mark.sampled(11)
+@pytest.mark.sampled(33)
 @pytest.mark.parametrize("datatype", [name for name in SPECIFICATIONS if name != "bank"])
 @given(st.data())
 def test_sequentially_consistent_histories_hold(datatype: str, data: st.DataObject) -> None:

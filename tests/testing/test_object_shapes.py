@@ -180,7 +180,7 @@ def disguise(cls, seed):
     return lambda: FACES[seed % len(FACES)](cls())
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.sampled(30)
 @pytest.mark.parametrize("seed", range(27))
 def test_disguised_race_is_found(tally, seed):
     assert "tally.py:" in assert_fails(disguise(tally.Racy, seed))
@@ -223,6 +223,7 @@ def test_trace_adds_a_module_of_the_standard_library():
     assert "copy.py:" in assert_fails(lambda: Copier(pair), trace=["copy"])
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("error", [TypeError("typo"), pytest.skip.Exception("missing"), SystemExit(2)])
 def test_exception_in_the_test_comes_out_as_itself(error):
     def create():

@@ -169,6 +169,7 @@ class Rewrapper:
             raise asyncio.CancelledError("another message") from None
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("cls", "cancel"), [(Journal, False), (Poller, True), (Rewrapper, True)])
 def test_guarantees_of_asyncio_are_kept(cls, cancel):
     assert_passes(cls, cancel=cancel)

@@ -81,6 +81,7 @@ def save_result(model: Model, **options: Any) -> dict[str, Any]:
     return data
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "model",
     [
