@@ -148,8 +148,8 @@ class Collection(list):
     def push(self, item, priority=0):
         self.append(item)
 
-    def add(self, *items):
-        self.extend(items)
+    def add(self, item, *items):
+        self.extend((item, *items))
 
     def read(self):
         return set(self)

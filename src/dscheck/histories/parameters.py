@@ -115,7 +115,7 @@ class Parameters:
             return ()
         extras = passed if self._name in _READS else passed[1:]
         # The values of `*items` after the first have no name.
-        names = (name or self._variadic for name in extras if name not in self._required)
+        names = (name or self._variadic for name in extras if name not in self._required - {self._variadic})
         return tuple(dict.fromkeys(filter(None, names)))
 
     def _is_ignored(self, name: str, value: Any) -> bool:

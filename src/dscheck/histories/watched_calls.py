@@ -126,11 +126,11 @@ class CallScanner:
         self._rest += chunk
         if b"\n" not in chunk:
             return
-        *lines, self._rest = self._rest.split(b"\n")
-        for number, line in enumerate(lines, self._line + 1):
+        block, _, self._rest = self._rest.rpartition(b"\n")
+        for number, line in enumerate(block.split(b"\n") if _MARKER in block else (), self._line + 1):
             if _MARKER in line:
                 self._scan_line(line, number)
-        self._line += len(lines)
+        self._line += block.count(b"\n") + 1
 
     def _scan_line(self, line: bytearray, number: int) -> None:
         try:

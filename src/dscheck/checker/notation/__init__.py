@@ -8,7 +8,7 @@
 #   setup.py       runs a model's `setup` to find its nodes and initial states
 #   layout.py      all places of the state, in canonical order
 #   behaviour.py   actions, handlers and properties, with the ranges of their parameters (quantifiers.py)
-#   revisions.py   former revisions of catalogue models, also for their subclasses
+#   revisions.py   former revisions of catalogue models, also for their subclasses (inheritance.py)
 #   values.py      validity, equality and canonical order of values
 
 from dscheck.checker.notation.actions import action, choose, receive, require

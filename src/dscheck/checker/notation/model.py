@@ -11,6 +11,7 @@ from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.in_flight import InFlight
+from dscheck.checker.notation.inheritance import find_conflict
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
@@ -19,7 +20,6 @@ from dscheck.checker.notation.pinned import Count, PinnedCounterexample
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.notation.revisions import (
     at_revision,
-    find_conflict,
     find_original,
     find_revision,
     iter_fallbacks,

@@ -7,9 +7,10 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dscheck._engine import Report, Search
+from dscheck.checker.notation.inheritance import explain_violation
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision, explain_violation
+from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.surroundings import Surroundings, prepared
 from dscheck.checker.rules.system import System

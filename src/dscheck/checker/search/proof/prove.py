@@ -6,9 +6,10 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.inheritance import list_advisory_properties
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED
-from dscheck.checker.notation.revisions import describe_former_revision, list_advisory_properties
+from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.accounting import describe_bounds, describe_zero_budgets, find_revision_omissions
