@@ -92,6 +92,19 @@ def test_an_advisory_property_may_raise():
     assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
 
 
+def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_changed():
+    class Removed(ThreePhaseCommit):
+        nobody_waits = None
+
+    class WithoutParameter(ThreePhaseCommit):
+        def nobody_waits(self) -> bool:
+            return True
+
+    for model in (Removed, WithoutParameter):
+        result = explore(model, participants=2)
+        assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["non_blocking"])
+
+
 def test_a_checkpoint_resumes_without_the_advisory_property_that_failed(tmp_path):
     whole = explore(KeepsAll)
     first = explore(KeepsAll, states=whole.states - 10, checkpoint=tmp_path)

@@ -41,7 +41,7 @@ def list_advisory_properties(model: type) -> list[str]:
         if is_in_catalogue(owner) and (mark := mark_of(value)) and name not in added
     }
     removed = kinds.keys() - {one.name for one in declared_in(model)}
-    has_removed = any(kinds[name] in (*SAFETY, *LIVENESS) for name in removed)
+    has_removed = any(kinds[name] in (*SAFETY, *LIVENESS, "ends") for name in removed)
     is_weaker = has_removed or vars(model).get("breaks") in (*kinds, "deadlock")
     advisory = {name for change in changes for name in change.advisory.split()}
     breaks = getattr(model, "breaks", None)

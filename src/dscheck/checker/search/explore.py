@@ -19,7 +19,7 @@ from dscheck.checker.search.checkpoint import (
 )
 from dscheck.checker.search.exploration import Exploration, Progress
 from dscheck.checker.search.interrupts import raise_if_interrupted
-from dscheck.checker.search.omissions import find_failed, list_advisory, omit_properties
+from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.race import race
 from dscheck.checker.search.request import (
     Audit,
@@ -178,7 +178,7 @@ def _explore(
         while True:
             current = omit_properties(model, request, failed)
             result = Exploration(model, current, budget, workers, checkpoint, pool).run(progress)
-            if (name := find_failed(result.finding, list_advisory(model, request))) is None:
+            if (name := find_failed(model, request, result.finding)) is None:
                 return result
             failed = [*failed, name]
             if checkpoint is not None:

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.inheritance import list_advisory_properties, list_new_properties
+from dscheck.checker.notation.revisions import is_in_catalogue
 from dscheck.checker.rules.system import list_default_properties
 from dscheck.checker.search.symmetry import list_unsupported
 from dscheck.common.account import Omission
@@ -24,12 +25,13 @@ def list_advisory(model: Model, request: Request) -> list[str]:
     return list_advisory_properties(type(model)) if request.selected is None else []
 
 
-def find_failed(finding: Finding | None, names: Collection[str]) -> str | None:
-    """Return the one of these properties that is violated or has raised an exception."""
-    if finding is None:
+def find_failed(model: Model, request: Request, finding: Finding | None) -> str | None:
+    """Return the advisory property that a subclass violates, or the new one that raises on it."""
+    if finding is None or request.selected is not None or is_in_catalogue(type(model)):
         return None
+    list_names = list_new_properties if finding.kind == "fault" else list_advisory_properties
     name = finding.name.partition("(")[0]  # an exception has the label of the instance
-    return name if name in names else None
+    return name if name in list_names(type(model)) else None
 
 
 def omit_properties(model: Model, request: Request, failed: Collection[str]) -> Request:
