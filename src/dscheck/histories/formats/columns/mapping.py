@@ -81,6 +81,7 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
         "expiresat",
     ),
     "commit_stamp": ("commitstamp", "cts", "committs"),
+    "final": (),
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""
 

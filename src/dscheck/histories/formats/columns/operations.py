@@ -167,7 +167,7 @@ def _parse_micro(table: Table, values: Values) -> list[list[tuple[int, int, int]
     """Encode each row's micro-operations, given as [kind, key, value] lists or as maps with such fields."""
 
     def read(cell: Any) -> list[tuple[int, int, int]]:
-        listed = parse_value(cell)
+        listed = tuple(map(tuple, cell or ())) if table.is_exact else parse_value(cell)
         if listed is None:
             return []
         if not isinstance(listed, tuple):

@@ -29,7 +29,7 @@ _WORDS: Final = {
     Status.FAILED: "fail failed aborted abort rejected",
     Status.UNKNOWN: "info unknown timeout timed_out pending crashed error exception indeterminate cancelled "
     "canceled unavailable deadline_exceeded internal 408 499",
-    Status.NOT_FOUND: "404 410 not_found notfound",
+    Status.NOT_FOUND: "404 410 not_found notfound absent",
     Status.REJECTED: "conflict already_exists failed_precondition precondition_failed failure not_stored",
     Status.ACCEPTED: "202 303",
     Status.NEGATIVE: "false no 0",

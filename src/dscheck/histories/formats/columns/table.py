@@ -104,6 +104,8 @@ class Table:
     """The user's mapping from roles to headers. An empty header declares that no column has the role."""
     guesses: tuple[Guess, ...] = ()
     """Made while the cells were normalised."""
+    is_exact: bool = False
+    """Whether values, keys and processes are Python values, which need no parsing."""
 
     @classmethod
     @aliases.keywords({"wanted": "mapping"})
@@ -319,6 +321,8 @@ class Table:
             )
 
     def _make_parser(self, role: str) -> Callable[[Any], Any]:
+        if self.is_exact:
+            return lambda cell: None if cell is MISSING else cell
         if role in ("process", "transaction", "call"):
             return partial(_parse_required_id, role)
         if role == "key":

@@ -12,8 +12,9 @@ information that the table lacks.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 from dscheck.common import aliases
 from dscheck.common.account import Guess, Omission
@@ -24,6 +25,7 @@ from dscheck.histories.formats.columns.calls_and_returns import with_event_colum
 from dscheck.histories.formats.columns.events import OVERLAP_FIX, has_call_ids, read_event_rows
 from dscheck.histories.formats.columns.expiry import allow_expiry
 from dscheck.histories.formats.columns.explanations import make_explainer
+from dscheck.histories.formats.columns.mapping import Roles
 from dscheck.histories.formats.columns.missed_roles import (
     check_missing_keys,
     check_roles,
@@ -94,6 +96,32 @@ def read_table(table: Table) -> History:
         *(() if history.ordered_in_time else _report_unknown_order(table, unused)),
     ]
     return with_account(history, guesses=[*_iter_guesses(table, used), *status_guesses], left_out=left_out)
+
+
+def read_exact_table(
+    name: str,
+    format: str,
+    columns: Mapping[str, Sequence[Any]],
+    lines: Sequence[int],
+    units: Mapping[str, str],
+) -> History:
+    """Build a history from columns keyed by role, whose values, keys and processes are Python values."""
+    headers = {role: role for role in columns}
+    roles = Roles(list(columns), {role: at for at, role in enumerate(columns)}, dict(units), {}, headers)
+    table = Table(name, format, list(columns.values()), lines, roles, headers, is_exact=True)
+    table = with_transaction_ids(rename_functions(table, current_vocabulary()))
+    read_rows, used = _choose_row_reader(table)
+    table = normalise_cells(table, used, None)
+    table.check_times()
+    row_statuses, guesses = parse_statuses(table)
+    table = _with_failed_deletes_as_gets(table, read_rows, row_statuses)
+    resolver = OutcomeResolver(row_statuses, {}, lambda row: None)
+    history = split_processes(read_rows(table, resolver))
+    if ambiguous := tuple(resolver.iter_omissions()):
+        history = replace(
+            history, other_readings=_build_other_readings(table, read_rows, resolver, ambiguous, True)
+        )
+    return with_account(history, guesses=guesses, left_out=ambiguous)
 
 
 def _with_final_roles(table: Table) -> Table:
