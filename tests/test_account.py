@@ -100,3 +100,35 @@ def test_no_result_can_be_constructed_as_holds_against_its_account(run):
     result = run()
     assert result.verdict is Verdict.HOLDS
     assert replace(result, account=result.account + UNTESTED).verdict is Verdict.UNDECIDED
+
+
+STRICT = Account(strict=True)
+WARNED = Account(warnings=("never enabled: tick",))
+IGNORED = Account(left_out=(Omission("column node", 1, "ignored", ignored=True),))
+
+
+@pytest.mark.parametrize(
+    ("account", "holds"),
+    [
+        (CHECKED + WARNED, True),
+        (CHECKED + STRICT, True),
+        (CHECKED + STRICT + IGNORED, True),
+        (CHECKED + STRICT + HARMLESS, False),
+        (CHECKED + STRICT + WARNED, False),
+        (CHECKED + ACCEPTED + HIDING + STRICT, False),
+        (STRICT + CHECKED + UNTESTED + ACCEPTED, False),
+    ],
+)
+def test_strict_accepts_no_warning_and_only_ignored_omissions(account, holds):
+    assert account.verdict(complete=True) is (Verdict.HOLDS if holds else Verdict.UNDECIDED)
+    assert Account.from_json(json.loads(json.dumps(account.to_json()))) == account
+
+
+def test_strict_names_each_cause_and_the_way_out():
+    unused = Account(left_out=(Omission("column node", 1, "not used", "use --ignore node"),))
+    assert [text for _, text in (CHECKED + STRICT + unused + WARNED).doubt_rows()] == [
+        "a strict check leaves nothing out: column node (not used); use --ignore node",
+        "a strict check allows no warning: never enabled: tick",
+        "to accept such a run anyway, leave out --strict (in Python, strict=True)",
+    ]
+    assert (CHECKED + STRICT + HIDING).advice.endswith("and use --allow-vacuous")

@@ -99,7 +99,22 @@ def allow_vacuous(section: str) -> Callable[[Any], Any]:
         "Report 'holds' instead of 'undecided' when the run tested nothing, or when ignored input "
         "could hide a violation."
     )
-    return option(section, "--allow-vacuous", is_flag=True, help=text)
+    return option(section, "--allow-vacuous", is_flag=True, is_eager=True, help=text)
+
+
+def strict_option(section: str) -> Callable[[Any], Any]:
+    """Return a decorator that adds `--strict`, the opposite of `--allow-vacuous`."""
+    text = (
+        "Report 'undecided' instead of 'holds' after any warning, or if any input was neither used nor "
+        "explicitly ignored."
+    )
+    return option(section, "--strict", is_flag=True, callback=_refuse_with_allow_vacuous, help=text)
+
+
+def _refuse_with_allow_vacuous(context: click.Context, _: click.Parameter, strict: bool) -> bool:
+    if strict and context.params.get("allow_vacuous"):  # known by now, because that option is eager
+        raise click.UsageError("--strict and --allow-vacuous are opposites; use only one of them")
+    return strict
 
 
 def cluster_option(section: str) -> Callable[[Any], Any]:

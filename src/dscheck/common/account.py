@@ -6,17 +6,26 @@ A checker finds a violation or none.  `Account.verdict` is the only place where 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from html import escape
 from itertools import groupby
 from typing import Any, Final
 
+from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.text import Line, escape_unprintable
 from dscheck.common.verdict import Verdict
 
 ACCEPT: Final = "to accept such a run anyway, use --allow-vacuous (in Python, allow_vacuous=True)"
+_RELAX: Final = "to accept such a run anyway, leave out --strict (in Python, strict=True)"
+
+
+def check_strictness(*, strict: bool, allow_vacuous: bool) -> None:
+    """Raise DscheckError if both of these opposite options are set."""
+    if strict and allow_vacuous:
+        flags = f"{format_option('strict', 'True')} and {format_option('allow_vacuous', 'True')}"
+        raise DscheckError(f"{flags} are opposites; use only one of them")
 
 
 def _format_override(flag: str) -> str:
@@ -46,6 +55,9 @@ class Omission:
     reason: str
     remedy: str = ""
     may_hide_violation: bool = False
+    ignored: bool = False
+    """Whether it is left out on purpose: the user chose so, or it is no part of what such input claims, like
+    the nemesis's events in a Jepsen history.  A strict account accepts no other omission."""
 
     def __str__(self) -> str:
         return f"{self.what} ({self.reason})"
@@ -88,24 +100,44 @@ class Account:
     """Fairness, bounds, reused results: what "holds" is conditional on."""
     untested: tuple[Doubt, ...] = ()
     """Why nothing could have failed."""
+    warnings: tuple[str, ...] = ()
+    """Signs that "holds" is weaker than it looks.  Each report prints them in its own way."""
     allow_vacuous: bool = False
     """Whether the user accepts the run despite its `doubts`."""
+    strict: bool = False
+    """Whether each warning, and each omission that is not `ignored`, is a doubt too."""
 
     def __add__(self, other: Account) -> Account:
+        strict = self.strict or other.strict  # it overrides the acceptance that a stored history carries
         return Account(
             guesses=tuple(dict.fromkeys(self.guesses + other.guesses)),
             left_out=self.left_out + other.left_out,
             exercised=self.exercised + other.exercised,
             assumptions=tuple(dict.fromkeys(self.assumptions + other.assumptions)),
             untested=tuple(dict.fromkeys(self.untested + other.untested)),
-            allow_vacuous=self.allow_vacuous or other.allow_vacuous,
+            warnings=tuple(dict.fromkeys(self.warnings + other.warnings)),
+            allow_vacuous=(self.allow_vacuous or other.allow_vacuous) and not strict,
+            strict=strict,
         )
 
     @property
     def doubts(self) -> tuple[Doubt, ...]:
-        """The omissions that may hide a violation, and the reasons why nothing was tested."""
+        """Omissions that may hide a violation, reasons why nothing was tested, and what `strict` adds."""
         hiding = (one for one in self.left_out if one.may_hide_violation)
-        return (*(Doubt(f"a violation may be hidden in {one}", one.remedy) for one in hiding), *self.untested)
+        return (
+            *(Doubt(f"a violation may be hidden in {one}", one.remedy) for one in hiding),
+            *self.untested,
+            *self._find_strict_doubts(),
+        )
+
+    def _find_strict_doubts(self) -> Iterator[Doubt]:
+        if not self.strict:
+            return
+        for omission in self.left_out:
+            if not (omission.ignored or omission.may_hide_violation):
+                yield Doubt(f"a strict check leaves nothing out: {omission}", omission.remedy)
+        for warning in self.warnings:
+            yield Doubt(f"a strict check allows no warning: {warning}")
 
     @property
     def obstacle(self) -> str:
@@ -113,6 +145,13 @@ class Account:
         if self.doubts and not self.allow_vacuous:
             return self.doubts[0].reason
         return "" if self.exercised else "nothing was checked"
+
+    @property
+    def advice(self) -> str:
+        """How to accept the run despite its doubts."""
+        if not self.strict:
+            return ACCEPT
+        return f"{_RELAX}, and use --allow-vacuous" if replace(self, strict=False).doubts else _RELAX
 
     def verdict(self, *, complete: bool) -> Verdict:
         """Return the verdict of a check that found no violation.
@@ -141,7 +180,7 @@ class Account:
         title = "accepted" if self.allow_vacuous else "doubt"
         yield from ((title, str(doubt)) for doubt in self.doubts)
         if self.doubts and not self.allow_vacuous:
-            yield "", ACCEPT
+            yield "", self.advice
 
     def lines(self) -> Iterator[Line]:
         """Yield the rows and the doubts for a terminal."""
@@ -168,7 +207,9 @@ class Account:
                 exercised=tuple(Exercise(**one) for one in data.get("exercised", ())),
                 assumptions=tuple(data.get("assumptions", ())),
                 untested=tuple(Doubt(**one) for one in data.get("untested", ())),
+                warnings=tuple(data.get("warnings", ())),
                 allow_vacuous=data.get("allow_vacuous") is True,
+                strict=data.get("strict") is True,
             )
             list((account + account).lines())  # fails for values of the wrong type
         except (AttributeError, TypeError, ValueError) as error:

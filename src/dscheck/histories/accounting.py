@@ -30,18 +30,20 @@ def with_account(
 
 
 def count_omission(
-    count: int, unit: str, reason: str, *, remedy: str = "", may_hide: bool = False
+    count: int, unit: str, reason: str, *, remedy: str = "", may_hide: bool = False, ignored: bool = False
 ) -> Omission:
     """Return the omission of `count` things; `unit` is a singular noun."""
-    return Omission(plural(count, unit), count, reason, remedy, may_hide)
+    return Omission(plural(count, unit), count, reason, remedy, may_hide, ignored)
 
 
-def name_omission(kind: str, names: Iterable[str], reason: str = "not used") -> Omission:
+def name_omission(
+    kind: str, names: Iterable[str], reason: str = "not used", *, remedy: str = "", ignored: bool = False
+) -> Omission:
     """Return the omission of columns, fields or tables by name; `kind` is a singular noun."""
     labels = [name or '""' for name in names]
-    return Omission(
-        f"{kind}{'s' * (len(labels) > 1)} {shorten_input(', '.join(labels))}", len(labels), reason
-    )
+    noun = f"{kind}s" if len(labels) > 1 else kind
+    what = f"{noun} {shorten_input(', '.join(labels))}"
+    return Omission(what, len(labels), reason, remedy, ignored=ignored)
 
 
 def guess_initial_value(history: History) -> list[Guess]:

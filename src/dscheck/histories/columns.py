@@ -116,9 +116,10 @@ def build_history(
     fields, lines, unparsed = columns.get("skipped", ((), 0, 0))  # absent in a partition
     history = with_not_found_reading(history, _as_int64(columns["error_rows"]), _as_int64(columns["errors"]))
     remedy = "use history.edn, or keep only the operation lines and strip their prefix"
+    annotations = (name for name in fields if name != "error" or not history.other_readings)
     left_out = [
-        name_omission("field", (name for name in fields if name != "error" or not history.other_readings)),
-        count_omission(lines - unparsed, "line", "from other loggers"),
+        name_omission("field", annotations, ignored=True),
+        count_omission(lines - unparsed, "line", "from other loggers", ignored=True),
         count_omission(unparsed, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
     ]
     history.hints.update({"partial": True} if unparsed else {})

@@ -121,8 +121,8 @@ def _build_history(
     count = len(columns["process"])
     notes = dict(raw["notes"])
     left_out = [
-        count_omission(notes.pop("reads that were aborted", 0), "read", "aborted"),
-        count_omission(notes.get("fence reads", 0), "read", "of garbage collection"),
+        count_omission(notes.pop("reads that were aborted", 0), "read", "aborted", ignored=True),
+        count_omission(notes.get("fence reads", 0), "read", "of garbage collection", ignored=True),
     ]
     history = History(
         process=columns["process"],

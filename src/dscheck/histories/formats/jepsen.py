@@ -42,7 +42,7 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str) -> History
     guesses = [Guess("value", "[key value]")] if columns["paired"] else []
     guesses += [Guess("lists that are read", "sets")] if columns["is_set"] else []
     guesses += [Guess(DRAIN, "a dequeue of each element")] if DRAIN in history.functions else []
-    notes = count_omission(len(columns["notes"]), "event", "from the nemesis")
+    notes = count_omission(len(columns["notes"]), "event", "from the nemesis", ignored=True)
     history = with_account(
         history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes], warn=False
     )
