@@ -19,6 +19,7 @@ from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.statuses import Status, classify_error, lookup_status, normalise_word
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.history import FAIL, INFO, OK
+from dscheck.histories.sources.column import MISSING as MISSING  # noqa: PLC0414
 
 _NULLS: Final = ("", "nil", "null", "None", "NULL")
 AMBIGUOUS_NULLS: Final = {
@@ -61,16 +62,6 @@ _NANOSECOND_DIGITS: Final = 9
 _MAX_INTEGER_DIGITS: Final = 4000
 UNITS: Final = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000}
 _TIME_LIMIT_NS: Final = 2**62
-
-
-class _Missing(str):
-    """The type of `MISSING`, which equals the empty string but is distinct from it by identity."""
-
-    __slots__ = ()
-
-
-MISSING: Final = _Missing()
-"""The cell of a field that a row omits, as opposed to one that is empty or null."""
 
 
 def detect_booleans(columns: Iterable[Iterable[Any]]) -> Mapping[str, bool]:
