@@ -24,7 +24,6 @@ from dscheck.histories.history import (
     SCAN,
     WRITE,
     History,
-    MicroOperations,
 )
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
 
@@ -60,11 +59,9 @@ def drop_excused_reads(history: History, blank: Rows, unknown: Rows) -> History:
         and not (stepless & (history.result != NIL)).any()
     ):
         return history
-    kept = ~dropped
-    offsets = np.concatenate([[0], np.cumsum(kept)])[micro.offsets]
     return replace(
         history,
-        micro=MicroOperations(offsets, micro.kind[kept], micro.key[kept], value[kept]),
+        micro=replace(micro, value=value).select(~dropped),
         outcome=np.where(stepless & history.calls("read", "get", "r"), np.uint8(FAIL), history.outcome),
     )
 

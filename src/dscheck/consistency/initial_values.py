@@ -92,6 +92,7 @@ def add_initial_puts(history: History, function: str) -> History:
         "line": np.zeros(count, np.int64),
     }
     columns |= {} if history.file is None else {"file": np.zeros(count, np.int32)}
+    columns |= {} if history.final is None else {"final": np.zeros(count, np.bool_)}
     extended: dict[str, Any] = {
         name: np.concatenate([getattr(history, name), column]) for name, column in columns.items()
     }

@@ -14,7 +14,7 @@ from dscheck.consistency.function_names import canonicalise_functions, restore_q
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated
 from dscheck.consistency.queue_status import drop_status_calls, find_cleared_keys
 from dscheck.consistency.vacuity import build_call
-from dscheck.histories.history import FAIL, History
+from dscheck.histories.history import FAIL, SCAN, History, select_rows
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
 from dscheck.histories.options import Excuse, mark_excused, without_options
 from dscheck.histories.watched_calls import iter_watched, with_all_arguments
@@ -136,18 +136,48 @@ def excuse_violations(
         is_keyed: whether the keys are independent objects.
     """
     history, excuses = interpretation
-    if not excuses or history.account.allow_vacuous:  # the user accepts what was left out
+    is_accepted = history.account.allow_vacuous  # the user accepts what was left out
+    excuses = {} if is_accepted else excuses
+    if not (excuses or history.suspects) or all(one.verdict is not Verdict.VIOLATED for one in results):
         return results
-    if all(result.verdict is not Verdict.VIOLATED for result in results):
-        return results
-    excused = mark_excused(history, excuses) | (not is_keyed)
-    rest = replace(history, outcome=np.where(excused, np.uint8(FAIL), history.outcome))
-    rechecked = () if excused.all() else check(rest)
+    rest = _without_excused(history, excuses, is_keyed=is_keyed)
+    rechecked = () if rest is None else check(rest)
     remaining = {result.level: result for result in rechecked if result.verdict is Verdict.VIOLATED}
-    reason = f"{EXCUSED} {next(iter(excuses.values())).cause}"
-    return [
-        replace(remaining.get(result.level) or undecided_if_violated(result, reason), account=result.account)
-        if result.verdict is Verdict.VIOLATED
-        else result
-        for result in results
-    ]
+
+    def excuse(result: LevelResult) -> LevelResult:
+        if result.level in remaining:
+            return replace(remaining[result.level], account=result.account)
+        cause = _name_cause(history, excuses, result)
+        if is_accepted:
+            return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}"))
+        return undecided_if_violated(result, f"{EXCUSED} {cause}")
+
+    return [excuse(result) if result.verdict is Verdict.VIOLATED else result for result in results]
+
+
+def _without_excused(history: History, excuses: Mapping[int, Excuse], *, is_keyed: bool) -> History | None:
+    """Return the history in which nothing happens on the excused keys; None if nothing else is left."""
+    if any(suspect.keys is None for suspect in history.suspects):
+        return None
+    keys = [key for suspect in history.suspects for key in suspect.keys or ()]
+    if (micro := history.micro) is not None and not excuses:
+        kept = ~np.isin(micro.key, keys) & (micro.kind != SCAN)  # a scan may return any key
+        had_steps, micro = np.diff(micro.offsets) > 0, micro.select(kept)
+        excused = np.where(had_steps, np.diff(micro.offsets) == 0, np.isin(history.key, keys))
+    else:
+        excused = mark_excused(history, excuses) | np.isin(history.key, keys) | (not is_keyed)
+    outcome = np.where(excused, np.uint8(FAIL), history.outcome)
+    return None if excused.all() else replace(history, outcome=outcome, micro=micro)
+
+
+def _name_cause(history: History, excuses: Mapping[int, Excuse], result: LevelResult) -> str:
+    """Name what could explain a violation, preferring what touches the keys of its witnesses."""
+    if not history.suspects:
+        return next(iter(excuses.values())).cause
+    witnesses = select_rows(
+        history, np.array([row for one in result.anomalies for row in one.witness.operations], np.int64)
+    )
+    keys = set((witnesses.key if witnesses.micro is None else witnesses.micro.key).tolist())
+    touching = [one for one in history.suspects if one.keys is None or one.keys & keys] or history.suspects
+    causes = " or ".join(dict.fromkeys(one.cause for one in touching))
+    return f"{causes}; {touching[0].remedy}" if touching[0].remedy else causes

@@ -27,6 +27,7 @@ class _Row:
     """The time of the invocation, or its sequence number if there are no times."""
     micro: tuple[Micro, ...]
     result: int
+    final: bool
     outcome: int = INFO
     end: int = NEVER
     stamps: tuple[int, int] = (NEVER, NEVER)
@@ -67,6 +68,7 @@ class Builder:
         at: int | None = None,
         line: int | None = None,
         micro: Iterable[Micro] = (),
+        final: bool = False,
     ) -> int:
         """Record an invocation.
 
@@ -78,6 +80,7 @@ class Builder:
             at: the time in nanoseconds.
             line: the line to show in messages (default: the operation's number, from 1).
             micro: the micro-operations of a transaction.
+            final: whether it is a final read, taken after the system has healed.
 
         Returns:
             The handle to pass to `respond`. An operation that gets no response is indeterminate.
@@ -96,6 +99,7 @@ class Builder:
                 self._next_time(at),
                 tuple(micro),
                 code(None),
+                final,
             )
         )
         return len(self._rows) - 1
@@ -151,6 +155,7 @@ class Builder:
         names = dict.fromkeys(row.function for row in rows)
         numbers = {name: number for number, name in enumerate(names)}
         has_stamps = any(row.stamps != (NEVER, NEVER) for row in rows)
+        final = np.array([row.final for row in rows], np.bool_)
         return History(
             process=np.array([row.process for row in rows], np.int64),
             function=np.array([numbers[row.function] for row in rows], np.uint16),
@@ -173,6 +178,7 @@ class Builder:
             name=self.name,
             format=self.format,
             hints=self.hints,
+            final=final if final.any() else None,
         )
 
     def _next_time(self, at: int | None) -> int:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.history import FAIL, NEVER, OK, READ, History, MicroOperations
+from dscheck.histories.history import FAIL, NEVER, OK, READ, History, select_rows
 from dscheck.histories.values import COMPOUND
 
 
@@ -109,20 +109,7 @@ def _count_aborted_writes(history: History) -> Counter[tuple[Any, ...]]:
 
 
 def _without_failed(history: History) -> History:
-    kept = history.outcome != FAIL
-    names = ("process", "function", "outcome", "key", "argument", "result", "invoked", "returned", "line")
-    optional = ("invoke_time", "return_time", "begin_stamp", "commit_stamp", "file")
-    columns = {name: getattr(history, name)[kept] for name in names}
-    columns |= {name: getattr(history, name)[kept] for name in optional if getattr(history, name) is not None}
-    micro = history.micro
-    if micro is not None:
-        sizes = np.diff(micro.offsets)
-        is_step_kept = np.repeat(kept, sizes)
-        offsets = np.concatenate([[0], np.cumsum(sizes[kept])])
-        micro = MicroOperations(
-            offsets, micro.kind[is_step_kept], micro.key[is_step_kept], micro.value[is_step_kept]
-        )
-    return replace(history, micro=micro, **columns)
+    return select_rows(history, history.outcome != FAIL)
 
 
 @dataclass(frozen=True, slots=True)

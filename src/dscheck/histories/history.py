@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -80,6 +80,11 @@ class MicroOperations:
         """The kinds that occur."""
         return frozenset(kind for kind in range(len(MICRO_KINDS)) if (self.kind == kind).any())
 
+    def select(self, kept: npt.NDArray[np.bool_]) -> MicroOperations:
+        """Return only the steps in this mask. Each transaction keeps its row."""
+        offsets = np.concatenate([[0], np.cumsum(kept)])[self.offsets]
+        return MicroOperations(offsets, self.kind[kept], self.key[kept], self.value[kept])
+
 
 @dataclass(frozen=True, slots=True)
 class Event:
@@ -100,6 +105,20 @@ class OtherReadings:
     omissions: tuple[Omission, ...]
     """The account entries that cannot hide a violation if all of these histories pass."""
     histories: tuple[History, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """Something that the reader did not use, and that may change the meaning of the operations on some keys.
+
+    A violation stands only if it remains without those keys.
+    """
+
+    cause: str
+    """A noun phrase, such as "the unused column delta"."""
+    remedy: str
+    keys: frozenset[int] | None = None
+    """The codes of the keys, also of those inside transactions; None for all keys."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,6 +183,10 @@ class History:
     """An index into `files`: the file that `line` refers to. None for a single file."""
     watched: npt.NDArray[np.object_] | None = None
     """For calls that `Recorder.watch` recorded, their options and other details: a `WatchedCall` or None."""
+    final: npt.NDArray[np.bool_] | None = None
+    """A mask of the final reads: those taken after the system has healed. None if no read is marked."""
+    suspects: tuple[Suspect, ...] = ()
+    """What the reader did not use, although it could explain a violation."""
 
     def __len__(self) -> int:
         return len(self.process)
@@ -219,6 +242,24 @@ class History:
     def has_keys(self) -> bool:
         """Whether any operation has a key."""
         return bool((self.key != NIL).any())
+
+
+def list_columns(history: History) -> dict[str, Any]:
+    """Return, by name, the columns that the history has: the arrays with one entry for each row."""
+    members = ((member.name, getattr(history, member.name)) for member in fields(history))
+    return {name: column for name, column in members if isinstance(column, np.ndarray)}
+
+
+def select_rows(history: History, rows: npt.NDArray[Any]) -> History:
+    """Return the history with only these rows, given as a mask or as numbers. Positions are not changed."""
+    columns = {name: column[rows] for name, column in list_columns(history).items()}
+    micro = history.micro
+    if micro is not None:
+        sizes = np.diff(micro.offsets)[rows]
+        offsets = np.concatenate([[0], np.cumsum(sizes)])
+        steps = np.repeat(micro.offsets[:-1][rows] - offsets[:-1], sizes) + np.arange(offsets[-1])
+        micro = MicroOperations(offsets, micro.kind[steps], micro.key[steps], micro.value[steps])
+    return replace(history, **columns, micro=micro)
 
 
 def renumber_positions(history: History) -> History:

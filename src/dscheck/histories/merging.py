@@ -13,7 +13,7 @@ import numpy.typing as npt
 from dscheck.common.account import Account
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
+from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History, Suspect
 from dscheck.histories.locations import get_line_offset, unpack_lines
 from dscheck.histories.watched_calls import iter_watched, with_watched
 
@@ -56,7 +56,16 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     )
     account = sum((history.account for history in histories), Account())
     ordered = tuple(sorted(events, key=lambda event: event.begin))
-    return unpack_lines(replace(merged, events=ordered, hints=hints, account=account), paths)
+    suspects = tuple(suspect for history in histories for suspect in _recode_suspects(history, merged))
+    merged = replace(merged, events=ordered, hints=hints, account=account, suspects=suspects)
+    return unpack_lines(merged, paths)
+
+
+def _recode_suspects(history: History, merged: History) -> Iterator[Suspect]:
+    """Yield the history's suspects, with the codes that their keys have in the merged history."""
+    for suspect in history.suspects:
+        keys = frozenset(merged.values.code(history.values.value(key)) for key in suspect.keys or ())
+        yield suspect if suspect.keys is None else replace(suspect, keys=keys)
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:
@@ -101,6 +110,7 @@ def _add_operations(builder: Builder, history: History, names: dict[Any, Any], l
             at=start,
             line=line_offset + int(history.line[row]),
             micro=operation.micro,
+            final=history.final is not None and bool(history.final[row]),
         )
         outcome = OUTCOMES.index(operation.outcome)
         time = start if outcome == INFO or end == NEVER else end

@@ -6,13 +6,11 @@ readers, and histories built by programs.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OUTCOMES, History
+from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OUTCOMES, History, list_columns
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Values
 
 Row = int
@@ -22,7 +20,7 @@ Numbers = npt.NDArray[np.int64]
 def validate(history: History) -> None:
     """Raise HistoryError, with the line of the first offending row, if the history is not well-formed."""
     count = len(history)
-    for name, column in _iter_columns(history):
+    for name, column in list_columns(history).items():
         if len(column) != count:
             problem = f"the column {name} has {len(column):,} rows, not {count:,}"
             raise HistoryError(problem, file=history.name)
@@ -32,13 +30,6 @@ def validate(history: History) -> None:
             row, problem = violation
             raise history.error_at(row, problem)
     _check_values(history)
-
-
-def _iter_columns(history: History) -> Iterator[tuple[str, npt.NDArray[np.generic]]]:
-    names = ("process", "function", "outcome", "key", "argument", "result", "invoked", "returned", "line")
-    optional = ("invoke_time", "return_time", "begin_stamp", "commit_stamp", "file")
-    yield from ((name, getattr(history, name)) for name in names)
-    yield from ((name, getattr(history, name)) for name in optional if getattr(history, name) is not None)
 
 
 def _check_indices(history: History) -> tuple[Row, str] | None:

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.histories.history import NEVER, OK, Event, History
+from dscheck.histories.history import NEVER, OK, Event, History, list_columns, select_rows
 from dscheck.histories.not_found import combine_with_readings
 from dscheck.histories.values import ATOM, NIL
 
@@ -42,12 +42,8 @@ def _with_dequeues(history: History) -> History:
     counts = np.ones(len(history), np.int64)
     counts[is_drain] = [len(items) for items in drained]
     rows = np.repeat(np.arange(len(history)), counts)
-    columns = ("process", "function", "outcome", "key", "argument", "result", "line")
-    optional = ("invoke_time", "return_time", "begin_stamp", "commit_stamp", "file")
-    expanded: dict[str, Any] = {name: getattr(history, name)[rows] for name in columns}
-    expanded |= {
-        name: getattr(history, name)[rows] for name in optional if getattr(history, name) is not None
-    }
+    expanded = list_columns(select_rows(history, rows))
+    del expanded["invoked"], expanded["returned"]
     names = dict.fromkeys([*history.functions, _DEQUEUE])
     dequeue_rows = np.flatnonzero(is_drain[rows])
     expanded["result"][dequeue_rows] = [item for items in drained for item in items]

@@ -22,7 +22,7 @@ from dscheck.consistency.linearizability.near_linear.sets_and_locks import expla
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.consistency.linearizability.witness import format_states
-from dscheck.histories.history import FAIL, INFO, OK, History
+from dscheck.histories.history import FAIL, INFO, OK, History, select_rows
 from dscheck.histories.values import ATOM, COMPOUND, NIL
 
 _Rows = npt.NDArray[np.int64]
@@ -38,9 +38,6 @@ _UNIQUE_VALUE_TYPES: Final = (
     *("queue", "unordered-queue", "stack", "priority-queue"),
 )
 """The data types in which an observed value identifies the operation that wrote it."""
-_COLUMNS: Final = (
-    *("process", "function", "outcome", "key", "argument", "result", "invoked", "returned", "line"),
-)
 
 
 def build_witness(
@@ -198,6 +195,4 @@ def _add_containers(history: History, values: set[int]) -> _Rows:
 
 
 def _select_rows(history: History, rows: _Rows) -> History:
-    columns = {name: getattr(history, name)[rows] for name in _COLUMNS}
-    file = None if history.file is None else history.file[rows]
-    return replace(history, **columns, file=file, micro=None, invoke_time=None, return_time=None)
+    return select_rows(replace(history, micro=None, invoke_time=None, return_time=None), rows)
