@@ -54,6 +54,14 @@ def reading_options(command: Callable[..., Any], *, format_flag: str = "--format
         ),
         option(
             _SECTION,
+            "--ignore",
+            metavar="COLUMN,...",
+            multiple=True,
+            callback=lambda _context, _option, texts: ",".join(texts) or None,
+            help="Columns or fields that do not affect the verdict, such as level,host.",
+        ),
+        option(
+            _SECTION,
             "--columns",
             metavar="ROLE=COLUMN,...",
             callback=_parse_columns,

@@ -30,7 +30,7 @@ from dscheck.histories.normalize.folders import (
 from dscheck.histories.normalize.stage import Stage
 from dscheck.histories.size_limits import size_limits
 from dscheck.histories.validation import validate
-from dscheck.histories.vocabulary import Pairs, use_vocabulary
+from dscheck.histories.vocabulary import Names, Pairs, use_vocabulary
 
 Source = str | os.PathLike[str]
 """The path of a file or folder, or "-" for standard input."""
@@ -112,6 +112,7 @@ def read(
     functions: Pairs = None,
     outcomes: Pairs = None,
     decimal: str | None = None,
+    ignore: Names = None,
     encoding: str | None = None,
     ignore_lines: str | None = None,
     **options: Any,
@@ -128,6 +129,7 @@ def read(
         functions: new names for recorded functions: `{"publish": "enqueue"}` or `"publish=enqueue,0=get"`.
         outcomes: the meanings of a table's statuses, each ok, fail, unknown or absent: `{404: "absent"}`.
         decimal: the decimal separator in a table, "point" or "comma". By default it is detected.
+        ignore: columns or fields that do not affect the verdict: `["level", "host"]` or `"level,host"`.
         encoding: the text encoding. By default UTF-8, UTF-16 and cp1252 are detected.
         ignore_lines: a regular expression. Lines in which it is found are skipped and counted.
         **options: options of the format's reader, such as `order`, `truncated` or `columns`.
@@ -143,7 +145,7 @@ def read(
     stage = Stage(parse_mapping(options.get("columns")), encoding, ignore_lines)
     with (
         size_limits(max_line, max_size),
-        use_vocabulary(functions, outcomes, decimal) as vocabulary,
+        use_vocabulary(functions, outcomes, decimal, ignore) as vocabulary,
         as_regular_files(_list_sources(source)) as regular,
         extract_archives(regular) as sources,
     ):

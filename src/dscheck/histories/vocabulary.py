@@ -5,7 +5,7 @@ It is in effect while the input is read, because the name of a function decides 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
@@ -21,6 +21,8 @@ from dscheck.histories.not_found import READ_SYNONYMS, READS
 
 Pairs = str | Mapping[Any, str] | None
 """A mapping, or its text form `old=new,old=new`."""
+Names = str | Iterable[str] | None
+"""Some names, or their text form `one,two`."""
 
 DECIMALS: Final = ("point", "comma")
 _MEANINGS: Final = ("ok", "fail", "unknown", "absent")
@@ -30,11 +32,13 @@ _EXAMPLES: Final = {"functions": "publish=enqueue,0=get", "outcomes": "404=absen
 
 @dataclass(slots=True)
 class Vocabulary:
-    """The options `functions`, `outcomes` and `decimal`. Recorded words are in lower case."""
+    """The options `functions`, `outcomes`, `decimal` and `ignore`. Recorded words are in lower case."""
 
     functions: Mapping[str, str] = field(default_factory=dict)
     outcomes: Mapping[str, str] = field(default_factory=dict)
     decimal: str | None = None
+    ignored: frozenset[str] = frozenset()
+    """The columns or fields that the user has declared harmless. A name covers the fields nested in it."""
     applied: set[str] = field(default_factory=set)
     """The options that the reader has applied while parsing."""
     guesses: list[Guess] = field(default_factory=list)
@@ -79,7 +83,7 @@ def current_vocabulary() -> Vocabulary:
 
 @contextmanager
 def use_vocabulary(
-    functions: Pairs = None, outcomes: Pairs = None, decimal: str | None = None
+    functions: Pairs = None, outcomes: Pairs = None, decimal: str | None = None, ignore: Names = None
 ) -> Iterator[Vocabulary]:
     """Put the options into effect for the readers in this block. Raises WrongOption if one is invalid."""
     meanings = {
@@ -92,12 +96,23 @@ def use_vocabulary(
     if decimal not in (None, *DECIMALS):
         fix = "use {decimal=point} or {decimal=comma}"
         raise WrongOption(f"{decimal!r} is not a decimal separator", fix=fix)
-    vocabulary = Vocabulary(_parse_pairs("functions", functions), meanings, decimal)
+    vocabulary = Vocabulary(_parse_pairs("functions", functions), meanings, decimal, parse_names(ignore))
     token = _current.set(vocabulary)
     try:
         yield vocabulary
     finally:
         _current.reset(token)
+
+
+def parse_names(names: Names) -> frozenset[str]:
+    """Parse the option `ignore`. Raises WrongOption if it has anything but names."""
+    if isinstance(names, str):
+        listed = names.split(",")
+    else:
+        listed = list(names) if isinstance(names, Iterable) else [] if names is None else [names]
+    if not all(isinstance(name, str) for name in listed):
+        raise WrongOption(f"{names!r:.60} is not a list of names", fix="write {ignore=level,trace_id}")
+    return frozenset(filter(None, map(str.strip, listed)))
 
 
 def _parse_pairs(option: str, pairs: Pairs) -> dict[str, str]:
