@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from enum import Enum, auto
 from typing import Any, Final
 
 import numpy as np
@@ -22,31 +21,8 @@ from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.specification import Specification
-
-
-class ResultKind(Enum):
-    """The meaning of a function's results."""
-
-    ACKNOWLEDGEMENT = auto()
-    """Any result only acknowledges the call."""
-    CHANGED = auto()
-    """The call succeeded.
-
-    True means that it changed something, false that it did not; other values mean nothing.
-    """
-    SUCCESS = auto()
-    """False means that the call failed."""
-    BOOLEAN = auto()
-    """True or false, possibly written as 1 or 0."""
-    NUMBER = auto()
-    """A count of changed elements or a new value, unless it is an acknowledgement such as "OK"."""
-
-    # Former names.
-    NOTHING = ACKNOWLEDGEMENT
-    DONE = SUCCESS
-    TRUTH = BOOLEAN
-
 
 RESULT_KINDS: Final[Mapping[str, Mapping[str, ResultKind]]] = {
     "register": {"write": ResultKind.ACKNOWLEDGEMENT},

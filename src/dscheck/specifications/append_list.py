@@ -6,6 +6,7 @@ from typing import Any
 
 from dscheck.specifications.collection import CollectionSpecification
 from dscheck.specifications.equality import same
+from dscheck.specifications.functions import reader, writer
 from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call
 
@@ -18,8 +19,7 @@ class AppendList(CollectionSpecification):
     """
 
     name = "append-list"
-    functions = ("append", "read")
-    pure = ("read",)
+    declarations = (writer("append"), reader("read"))
 
     def step(self, state: Any, call: Call) -> Any:
         if call.function == "append":

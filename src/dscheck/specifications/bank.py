@@ -8,6 +8,7 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import TypedMap, same, sort_canonically, typed_key, typed_map
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
 from dscheck.specifications.numbers import (
     Number,
     exact,
@@ -43,7 +44,12 @@ class Bank(Specification):
     """
 
     name = "bank"
-    functions = ("read", "transfer", "total")
+    declarations = (
+        reader("read"),
+        writer("transfer", argument=ArgumentKind.TRANSFER, result=ResultKind.SUCCESS),
+        Function("total", argument=ArgumentKind.NONE, result=ResultKind.VALUE, effect=Effect.READ),
+    )
+    pure = ()  # a read restricts the balances that were unknown
     keyed = False
 
     def __init__(self, initial: Any = None, overdraft: bool = False) -> None:

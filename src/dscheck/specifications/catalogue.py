@@ -67,6 +67,32 @@ ALIASES: Final = {
 }
 """Their alternative names."""
 
+DETECTION_ORDER: Final = (
+    "cas-register",
+    "bank",
+    "queue",
+    "priority-queue",
+    "stack",
+    "deque",
+    "lock",
+    "append-list",
+    "set",
+    "counter",
+    "kv",
+    "rate-limiter",
+    "sorted-set",
+    "log",
+    "payments",
+    "unique-ids",
+    "sequence",
+)
+"""The types that functions can identify. Of those that have all of a history's, the first is chosen."""
+
+
+def is_own(model: str | Specification | None) -> bool:
+    """Whether the model is a user's specification, which includes a subclass of a built-in one."""
+    return isinstance(model, Specification) and type(model) is not SPECIFICATIONS.get(model.name)
+
 
 def by_name(reference: str, **options: Any) -> Specification:
     """Create the specification that a reference names.
@@ -146,4 +172,4 @@ def _freeze(value: Any) -> Any:
             return value
 
 
-__all__ = ["ALIASES", "SPECIFICATIONS", "by_name", "canonical"]
+__all__ = ["ALIASES", "DETECTION_ORDER", "SPECIFICATIONS", "by_name", "canonical", "is_own"]

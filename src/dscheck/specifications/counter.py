@@ -6,6 +6,15 @@ from collections.abc import Hashable
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.specifications.functions import (
+    ArgumentKind,
+    Effect,
+    Function,
+    ResultKind,
+    Synonym,
+    reader,
+    writer,
+)
 from dscheck.specifications.numbers import format_number, is_number, matches_number, to_number
 from dscheck.specifications.specification import (
     REFUSED,
@@ -30,8 +39,26 @@ class Counter(Specification):
     """
 
     name = "counter"
-    functions = ("read", "add", "inc", "dec", "add_and_get", "get_and_add")
-    pure = ("read",)
+    declarations = (
+        reader("read", "get", "value"),
+        writer("add", "incr_by", argument=ArgumentKind.AMOUNT),
+        writer("inc", "incr", "increment", argument=ArgumentKind.AMOUNT),
+        writer("dec", "decr", "decrement", argument=ArgumentKind.AMOUNT),
+        Function(
+            "add_and_get",
+            (Synonym("increment_and_get", argument=ArgumentKind.NONE),),
+            argument=ArgumentKind.AMOUNT,
+            result=ResultKind.VALUE,
+            effect=Effect.WRITE,
+        ),
+        Function(
+            "get_and_add",
+            ("fetch_add", "fetch_and_add", Synonym("get_and_increment", argument=ArgumentKind.NONE)),
+            argument=ArgumentKind.AMOUNT,
+            result=ResultKind.VALUE,
+            effect=Effect.WRITE,
+        ),
+    )
     none_is_a_state = True
 
     def __init__(self, initial: int | None = None) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Hashable, Iterable
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
 from dscheck.specifications.specification import (
     REFUSED,
     UNKNOWN,
@@ -26,9 +27,19 @@ class KeyValue(Specification):
     """
 
     name = "kv"
-    functions = ("get", "put", "append", "delete")
-    pure = ("get",)
-    blind = ("put", "delete")
+    declarations = (
+        reader("get", "lookup", "find"),
+        writer("put", "set", blind=True),
+        writer("append", argument=ArgumentKind.TEXT),
+        Function(
+            "delete",
+            ("del", "remove"),
+            argument=ArgumentKind.NONE,
+            result=ResultKind.CHANGED,
+            effect=Effect.REMOVE,
+            blind=True,
+        ),
+    )
     none_is_a_state = True
 
     def __init__(self, initial: Hashable = None) -> None:

@@ -7,6 +7,7 @@ from typing import Any, ClassVar
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, Synonym
 from dscheck.specifications.specification import (
     REFUSED,
     UNKNOWN,
@@ -17,6 +18,18 @@ from dscheck.specifications.specification import (
 )
 
 
+def _declare_functions(*, has_tokens: bool) -> tuple[Function, ...]:
+    attempts = (Synonym(name, result=ResultKind.VALUE) for name in ("try_lock", "try_acquire"))
+    acquired = ResultKind.TOKEN if has_tokens else ResultKind.SUCCESS
+    token = ArgumentKind.TOKEN if has_tokens else ArgumentKind.NONE
+    return (
+        Function(
+            "acquire", ("lock", *attempts), argument=ArgumentKind.NONE, result=acquired, effect=Effect.WRITE
+        ),
+        Function("release", ("unlock",), argument=token, result=ResultKind.SUCCESS, effect=Effect.REMOVE),
+    )
+
+
 class Mutex(Specification):
     """A non-reentrant lock without an owner: any client may release it.
 
@@ -25,7 +38,7 @@ class Mutex(Specification):
     """
 
     name = "mutex"
-    functions = ("acquire", "release")
+    declarations = _declare_functions(has_tokens=False)
 
     def __init__(self, initial: bool | None = None) -> None:
         self.beginning: bool = _parse_initial(initial)
@@ -57,7 +70,7 @@ class FencedLock(Specification):
     """
 
     name = "lock"
-    functions = ("acquire", "release")
+    declarations = _declare_functions(has_tokens=True)
 
     def __init__(self, initial: bool | None = None) -> None:
         self.beginning = _parse_initial(initial)
@@ -117,7 +130,7 @@ class OwnedLock(Specification):
     """
 
     name = "owned-lock"
-    functions = ("acquire", "release")
+    declarations = _declare_functions(has_tokens=True)
     knows_processes = True
     reentrant: ClassVar[bool] = False
     """Whether the holder may acquire it again; it must then release it as many times."""

@@ -8,6 +8,7 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, writer
 from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification, format_literal
 
@@ -23,8 +24,22 @@ class Log(Specification):
     """
 
     name = "log"
-    functions = ("send", "poll", "assign", "commit")
-    pure = ("commit",)
+    declarations = (
+        writer("send", "produce", "publish", result=ResultKind.NUMBER),
+        Function(
+            "poll",
+            ("consume", "receive", "fetch"),
+            argument=ArgumentKind.NONE,
+            result=ResultKind.VALUE_OR_NIL,
+            effect=Effect.UPDATE,
+        ),
+        Function(
+            "assign", argument=ArgumentKind.IGNORED, result=ResultKind.ACKNOWLEDGEMENT, effect=Effect.UPDATE
+        ),
+        Function(
+            "commit", argument=ArgumentKind.IGNORED, result=ResultKind.ACKNOWLEDGEMENT, effect=Effect.NONE
+        ),
+    )
     knows_processes = True
 
     def __init__(self, initial: None = None) -> None:

@@ -7,6 +7,7 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same, sort_canonically
+from dscheck.specifications.functions import ArgumentKind, ResultKind, reader, writer
 from dscheck.specifications.numbers import (
     Number,
     format_number,
@@ -36,7 +37,10 @@ class Payments(Specification):
     """
 
     name = "payments"
-    functions = ("pay", "read")
+    declarations = (
+        writer("pay", argument=ArgumentKind.ID_AND_AMOUNT, result=ResultKind.CHANGED),
+        reader("read"),
+    )
 
     def __init__(self, initial: None = None) -> None:
         if initial is not None:

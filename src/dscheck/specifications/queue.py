@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
 from functools import wraps
-from typing import Any, TypeVar, cast
+from typing import Any, Final, TypeVar, cast
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.collection import CollectionSpecification
 from dscheck.specifications.equality import same, sort_canonically
+from dscheck.specifications.functions import reader, taker, writer
 from dscheck.specifications.specification import (
     REFUSED,
     UNKNOWN,
@@ -16,6 +17,24 @@ from dscheck.specifications.specification import (
     OneOf,
     format_literal,
     require_element,
+)
+
+_ENQUEUE: Final = writer(
+    "enqueue", "enq", "add", "offer", "put", "put_nowait", "push", "send", "publish", "produce"
+)
+_DEQUEUE: Final = taker(
+    "dequeue",
+    "deq",
+    "poll",
+    "take",
+    "pop",
+    "popleft",
+    "shift",
+    "get",
+    "get_nowait",
+    "receive",
+    "consume",
+    "fetch",
 )
 
 
@@ -27,7 +46,7 @@ class FifoQueue(CollectionSpecification):
     """
 
     name = "queue"
-    functions = ("enqueue", "dequeue", "peek")
+    declarations = (_ENQUEUE, _DEQUEUE, reader("peek"))
 
     def step(self, state: Any, call: Call) -> Any:
         if call.function == "enqueue":
@@ -51,7 +70,7 @@ class UnorderedQueue(CollectionSpecification):
     """
 
     name = "unordered-queue"
-    functions = ("enqueue", "dequeue")
+    declarations = (_ENQUEUE, _DEQUEUE)
     ordered = False
 
     def make_state(self, elements: tuple[Any, ...]) -> Hashable:
@@ -102,7 +121,11 @@ class PriorityQueue(CollectionSpecification):
     """
 
     name = "priority-queue"
-    functions = ("insert", "poll", "peek")
+    declarations = (
+        writer("insert", "add", "offer", "put", "put_nowait", "push", "enqueue"),
+        taker("poll", "take", "pop", "get_nowait", "dequeue"),
+        reader("peek"),
+    )
     ordered = False
 
     @_accept_positional_order

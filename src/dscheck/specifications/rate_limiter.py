@@ -7,6 +7,7 @@ from fractions import Fraction
 from typing import Any
 
 from dscheck.common.errors import DscheckError
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
 from dscheck.specifications.numbers import exact, format_number, is_at_least, is_number, multiply, to_number
 from dscheck.specifications.specification import (
     REFUSED,
@@ -33,7 +34,16 @@ class RateLimiter(Specification):
     """
 
     name = "rate-limiter"
-    functions = ("allow", "take")
+    declarations = (
+        Function(
+            "allow",
+            ("try_acquire",),
+            argument=ArgumentKind.TIME,
+            result=ResultKind.BOOLEAN,
+            effect=Effect.UPDATE,
+        ),
+        Function("take", argument=ArgumentKind.TIME, result=ResultKind.BOOLEAN, effect=Effect.UPDATE),
+    )
 
     def __init__(self, capacity: int = 1, rate: float = 1, initial: None = None) -> None:
         if initial is not None:

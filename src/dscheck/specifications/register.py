@@ -6,6 +6,7 @@ from collections.abc import Hashable
 from typing import Any, ClassVar, Final
 
 from dscheck.specifications.equality import TypedMap, same, sort_canonically, typed_key, typed_map
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import (
     REFUSED,
@@ -16,14 +17,17 @@ from dscheck.specifications.specification import (
     format_literal,
 )
 
+CAS: Final = writer("cas", "compare_and_set", argument=ArgumentKind.OLD_AND_NEW, result=ResultKind.SUCCESS)
+
 
 class Register(Specification):
     """A read/write register. `read` returns the argument of the last `write`, or the initial value."""
 
     name = "register"
-    functions: ClassVar[tuple[str, ...]] = ("read", "write")
-    pure = ("read",)
-    blind = ("write",)
+    declarations: ClassVar[tuple[Function, ...]] = (
+        reader("read", "r", "get", "load", "fetch", "lookup", "find"),
+        writer("write", "w", "set", "store", blind=True),
+    )
     none_is_a_state = True
 
     def __init__(self, initial: Hashable = None) -> None:
@@ -46,7 +50,7 @@ class CasRegister(Register):
     """
 
     name = "cas-register"
-    functions = ("read", "write", "cas")
+    declarations = (*Register.declarations, CAS)
 
     def step(self, state: Any, call: Call) -> Any:
         if call.function != "cas":
@@ -76,7 +80,10 @@ class MultiRegister(Specification):
     """
 
     name = "multi-register"
-    functions = ("txn", "read", "write")
+    declarations = tuple(
+        Function(name, argument=ArgumentKind.STEPS, result=ResultKind.VALUE, effect=Effect.UPDATE)
+        for name in ("txn", "read", "write")
+    )
     keyed = False
 
     def __init__(self, initial: Hashable = None) -> None:

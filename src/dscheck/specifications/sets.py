@@ -7,6 +7,7 @@ from typing import Any
 
 from dscheck.specifications.collection import CollectionSpecification
 from dscheck.specifications.equality import sort_canonically, typed_key
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
 from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call
 
@@ -20,8 +21,20 @@ class Set(CollectionSpecification):
     """
 
     name = "set"
-    functions = ("add", "remove", "contains", "read")
-    pure = ("contains", "read")
+    declarations = (
+        writer("add", "insert", "write", "broadcast", result=ResultKind.CHANGED),
+        Function(
+            "remove",
+            ("delete", "discard"),
+            argument=ArgumentKind.VALUE,
+            result=ResultKind.CHANGED,
+            effect=Effect.REMOVE,
+        ),
+        Function(
+            "contains", ("has",), argument=ArgumentKind.VALUE, result=ResultKind.BOOLEAN, effect=Effect.READ
+        ),
+        reader("read", "members", "elements"),
+    )
     ordered = False
     distinct = True
 

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import TypedMap, same, typed_key, typed_map
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
 from dscheck.specifications.numbers import Number, is_number, matches_number, to_number
 from dscheck.specifications.specification import (
     REFUSED,
@@ -41,8 +42,17 @@ class SortedSet(Specification):
     """
 
     name = "sorted-set"
-    functions = ("zadd", "zincrby", "zrem", "zscore", "zrank", "zrevrank", "zrange", "zrevrange", "zcard")
-    pure = ("zscore", "zrank", "zrevrank", "zrange", "zrevrange", "zcard")
+    declarations = (
+        writer("zadd", argument=ArgumentKind.MEMBER_AND_SCORE, result=ResultKind.NUMBER),
+        writer("zincrby", argument=ArgumentKind.MEMBER_AND_SCORE, result=ResultKind.NUMBER),
+        Function("zrem", argument=ArgumentKind.VALUE, result=ResultKind.NUMBER, effect=Effect.REMOVE),
+        reader("zscore", argument=ArgumentKind.VALUE),
+        reader("zrank", argument=ArgumentKind.VALUE),
+        reader("zrevrank", argument=ArgumentKind.VALUE),
+        reader("zrange", argument=ArgumentKind.START_AND_STOP),
+        reader("zrevrange", argument=ArgumentKind.START_AND_STOP),
+        reader("zcard"),
+    )
 
     def __init__(self, initial: Any = None) -> None:
         pairs = tuple(initial.items()) if isinstance(initial, Mapping) else initial or ()

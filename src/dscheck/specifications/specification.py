@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Final
 from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same
+from dscheck.specifications.functions import Function, simplify_name
 
 
 class Sentinel:
@@ -128,6 +129,8 @@ class Specification:
 
     name: ClassVar[str] = ""
     """Its name, as in `--model cas-register`."""
+    declarations: ClassVar[tuple[Function, ...]] = ()
+    """Its functions in full. They set `functions`, `pure` and `blind`, unless the class sets those too."""
     functions: ClassVar[tuple[str, ...]] = ()
     """The supported functions; a history with others is invalid input."""
     pure: ClassVar[tuple[str, ...]] = ()
@@ -159,6 +162,7 @@ class Specification:
         super().__init_subclass__(**options)
         aliases.link_methods(cls, _FORMER_METHOD_NAMES, optional=("validate_call", "restricted_to"))
         _accept_both_names(cls)
+        _apply_declarations(cls)
 
     def initial(self) -> Hashable:
         """Return the state before the first operation."""
@@ -213,6 +217,41 @@ class Specification:
     def describe(self, state: Any) -> str:
         """Format a state for explanations."""
         return repr(state)
+
+
+def find_declaring_class(cls: type) -> type[Specification] | None:
+    """Return the nearest class that declares functions. Any other `declarations` is the user's own member."""
+    for base in cls.__mro__:
+        declared = vars(base).get("declarations")
+        if isinstance(declared, tuple | list) and any(isinstance(one, Function) for one in declared):
+            return base
+    return None
+
+
+def _apply_declarations(cls: type[Specification]) -> None:
+    if find_declaring_class(cls) is not cls:
+        return
+    cls.declarations = declared = tuple(cls.declarations)
+    owners: dict[str, Function] = {}
+    for function in declared:
+        if not isinstance(function, Function):
+            raise DscheckError(
+                f"{cls.__name__}.declarations must hold only Function objects, not {function!r}"
+            )
+        for name in function.by_name():
+            other = owners.setdefault(simplify_name(name), function)
+            if other is not function:
+                raise DscheckError(
+                    f"{cls.__name__} declares the name {name} for both {other.name} and {function.name}"
+                )
+    derived = {
+        "functions": tuple(function.name for function in declared),
+        "pure": tuple(function.name for function in declared if function.is_read_only),
+        "blind": tuple(function.name for function in declared if function.blind),
+    }
+    for attribute, names in derived.items():
+        if attribute not in vars(cls):
+            setattr(cls, attribute, names)
 
 
 _FORMER_METHOD_NAMES: Final = {"fault": "validate_call", "knowing": "restricted_to", "holding": "make_state"}

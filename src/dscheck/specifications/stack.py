@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from dscheck.specifications.collection import CollectionSpecification
+from dscheck.specifications.functions import reader, taker, writer
 from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, Call, require_element
 
@@ -17,7 +18,7 @@ class Stack(CollectionSpecification):
     """
 
     name = "stack"
-    functions = ("push", "pop", "peek")
+    declarations = (writer("push", "put_nowait"), taker("pop", "get_nowait"), reader("peek"))
 
     def step(self, state: Any, call: Call) -> Any:
         if call.function == "push":
@@ -42,7 +43,14 @@ class Deque(CollectionSpecification):
     """
 
     name = "deque"
-    functions = ("push_front", "push_back", "pop_front", "pop_back", "peek_front", "peek_back")
+    declarations = (
+        writer("push_front", "add_first", "offer_first"),
+        writer("push_back", "add_last", "offer_last"),
+        taker("pop_front", "poll_first"),
+        taker("pop_back", "poll_last"),
+        reader("peek_front", "peek_first"),
+        reader("peek_back", "peek_last"),
+    )
 
     def step(self, state: Any, call: Call) -> Any:
         action, end = call.function.split("_")

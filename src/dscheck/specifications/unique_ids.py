@@ -7,6 +7,7 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import typed_key
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader
 from dscheck.specifications.numbers import exact, format_number, is_number, to_number
 from dscheck.specifications.specification import (
     REFUSED,
@@ -22,7 +23,15 @@ class UniqueIds(Specification):
     """`generate` returns an id of any type that it has never returned before."""
 
     name = "unique-ids"
-    functions = ("generate",)
+    declarations = (
+        Function(
+            "generate",
+            ("next_id",),
+            argument=ArgumentKind.NONE,
+            result=ResultKind.VALUE,
+            effect=Effect.UPDATE,
+        ),
+    )
 
     def __init__(self, initial: None = None, repeated: frozenset[Hashable] | None = None) -> None:
         if initial is not None:
@@ -59,7 +68,13 @@ class Sequence(Specification):
     """
 
     name = "sequence"
-    functions = ("next", "read")
+    declarations = (
+        Function(
+            "next", ("next_val",), argument=ArgumentKind.NONE, result=ResultKind.VALUE, effect=Effect.UPDATE
+        ),
+        reader("read"),
+    )
+    pure = ()  # a read raises the lower bound of later numbers
     none_is_a_state = True
 
     def __init__(self, initial: Any = None) -> None:

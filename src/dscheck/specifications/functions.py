@@ -1,0 +1,180 @@
+"""`Function`: the declaration of one function of a data type.
+
+Readers, recorders, statistics, strategies and checkers take what they know of a function from here.
+`meanings.py` has the queries for code that does not know the data type yet.
+"""
+
+from __future__ import annotations
+
+from dataclasses import KW_ONLY, dataclass, replace
+from enum import Enum, auto
+
+from dscheck.common.errors import DscheckError
+
+
+class ArgumentKind(Enum):
+    """The form of a function's argument."""
+
+    NONE = auto()
+    VALUE = auto()
+    """Any value: one to store, or an element."""
+    TEXT = auto()
+    AMOUNT = auto()
+    """A number; 1 if there is none."""
+    TOKEN = auto()
+    """A fencing token, or nothing."""
+    IGNORED = auto()
+    """Anything, or nothing."""
+    OLD_AND_NEW = auto()
+    MEMBER_AND_SCORE = auto()
+    START_AND_STOP = auto()
+    ID_AND_AMOUNT = auto()
+    TRANSFER = auto()
+    """The source, the target and the amount."""
+    TIME = auto()
+    """A clock reading in nanoseconds."""
+    STEPS = auto()
+    """The micro-operations of a transaction."""
+
+
+class ResultKind(Enum):
+    """The meaning of a function's results."""
+
+    ACKNOWLEDGEMENT = auto()
+    """Any result only acknowledges the call."""
+    CHANGED = auto()
+    """The call succeeded.
+
+    True means that it changed something, false that it did not; other values mean nothing.
+    """
+    SUCCESS = auto()
+    """False means that the call failed."""
+    BOOLEAN = auto()
+    """True or false, possibly written as 1 or 0."""
+    NUMBER = auto()
+    """A count of changed elements or a new value, unless it is an acknowledgement such as "OK"."""
+    TOKEN = auto()
+    """A fencing token, or as for SUCCESS."""
+    VALUE = auto()
+    """A value that the state determines or restricts."""
+    VALUE_OR_NIL = auto()
+    """Like VALUE, and nil if the call finds nothing."""
+
+    # Former names.
+    NOTHING = ACKNOWLEDGEMENT
+    DONE = SUCCESS
+    TRUTH = BOOLEAN
+
+
+class Effect(Enum):
+    """What a function does to the state."""
+
+    NONE = auto()
+    """It neither observes nor changes it."""
+    READ = auto()
+    """It only observes it."""
+    WRITE = auto()
+    """It adds data that other calls can observe."""
+    REMOVE = auto()
+    """It takes data away."""
+    UPDATE = auto()
+    """It changes it in another way, such as by advancing a position."""
+
+
+@dataclass(frozen=True, slots=True)
+class Synonym:
+    """Another name of a function that implies more: `try_lock` is an `acquire` that must have a result."""
+
+    name: str
+    _: KW_ONLY
+    argument: ArgumentKind | None = None
+    result: ResultKind | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Function:
+    """One function of a data type, as listed in `Specification.declarations`."""
+
+    name: str
+    synonyms: tuple[str | Synonym, ...] = ()
+    """Other names in histories. Case and word separators do not matter."""
+    _: KW_ONLY
+    argument: ArgumentKind
+    result: ResultKind
+    effect: Effect
+    blind: bool = False
+    """Whether it is always enabled, and leads to a state that is independent of the current one."""
+
+    def __post_init__(self) -> None:
+        synonyms = self.synonyms
+        if not isinstance(synonyms, tuple | list) or not all(isinstance(s, str | Synonym) for s in synonyms):
+            raise DscheckError(f"the synonyms of {self.name} must be a tuple of names, not {synonyms!r}")
+        object.__setattr__(self, "synonyms", tuple(synonyms))
+        for field, kind in (("argument", ArgumentKind), ("result", ResultKind), ("effect", Effect)):
+            if not isinstance(value := getattr(self, field), kind):
+                choices = ", ".join(f"{kind.__name__}.{member.name}" for member in kind)
+                raise DscheckError(f"the {field} of {self.name} must be one of {choices}, not {value!r}")
+
+    @property
+    def needs_argument(self) -> bool:
+        """Whether a call without an argument is malformed."""
+        optional = (ArgumentKind.NONE, ArgumentKind.AMOUNT, ArgumentKind.TOKEN, ArgumentKind.IGNORED)
+        return self.argument not in optional
+
+    @property
+    def needs_result(self) -> bool:
+        """Whether a call proves nothing unless its result was recorded."""
+        return self.result in (ResultKind.VALUE, ResultKind.VALUE_OR_NIL, ResultKind.BOOLEAN)
+
+    @property
+    def value_is_result(self) -> bool:
+        """Whether a record's only value is the result. Otherwise it is the argument."""
+        return self.argument is ArgumentKind.NONE and (self.needs_result or self.result is ResultKind.TOKEN)
+
+    @property
+    def may_find_nothing(self) -> bool:
+        """Whether the result nil means that there was no value."""
+        return self.result is ResultKind.VALUE_OR_NIL
+
+    @property
+    def is_read_only(self) -> bool:
+        return self.effect in (Effect.READ, Effect.NONE)
+
+    def by_name(self) -> dict[str, Function]:
+        """Return what its name and each synonym stand for. The function's `name` is the same in all."""
+        named = {self.name: self}
+        for synonym in self.synonyms:
+            if isinstance(synonym, str):
+                named[synonym] = self
+            else:
+                argument, result = synonym.argument or self.argument, synonym.result or self.result
+                named[synonym.name] = replace(self, argument=argument, result=result)
+        return named
+
+
+def simplify_name(name: str) -> str:
+    """Return a function's name in lower case and without word separators."""
+    return name.lower().replace("_", "").replace("-", "")
+
+
+def reader(name: str, *synonyms: str, argument: ArgumentKind = ArgumentKind.NONE) -> Function:
+    """Declare a function that changes nothing, and returns a value or nil."""
+    return Function(name, synonyms, argument=argument, result=ResultKind.VALUE_OR_NIL, effect=Effect.READ)
+
+
+def writer(
+    name: str,
+    *synonyms: str,
+    argument: ArgumentKind = ArgumentKind.VALUE,
+    result: ResultKind = ResultKind.ACKNOWLEDGEMENT,
+    blind: bool = False,
+) -> Function:
+    """Declare a function that stores its argument."""
+    return Function(name, synonyms, argument=argument, result=result, effect=Effect.WRITE, blind=blind)
+
+
+def taker(name: str, *synonyms: str) -> Function:
+    """Declare a function that removes and returns an element, or returns nil if there is none."""
+    return Function(
+        name, synonyms, argument=ArgumentKind.NONE, result=ResultKind.VALUE_OR_NIL, effect=Effect.REMOVE
+    )

@@ -1,0 +1,89 @@
+"""Queries on the declared functions, for code that has names from a history but may not know its type."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache
+from typing import Final
+
+from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical, is_own
+from dscheck.specifications.functions import Function, simplify_name
+from dscheck.specifications.specification import Specification, find_declaring_class
+
+_TYPES: Final = tuple(dict.fromkeys((*DETECTION_ORDER, *SPECIFICATIONS)))
+
+
+def declared_functions(model: str | Specification) -> Mapping[str, Function]:
+    """Return the functions of a data type by their own names.
+
+    There are none for an unknown name, or for a user's specification without `declarations` of its own:
+    its `step` may give inherited functions another meaning.
+    """
+    if isinstance(model, str):
+        cls = SPECIFICATIONS.get(canonical(model.partition(":")[0]))
+        return {} if cls is None else _index_by_own_name(cls)
+    declaring = find_declaring_class(type(model))
+    if declaring is None or (is_own(model) and declaring in SPECIFICATIONS.values()):
+        return {}
+    return {name: one for name, one in _index_by_own_name(declaring).items() if name in model.functions}
+
+
+def match_functions(names: Iterable[str], model: str | Specification) -> dict[str, Function]:
+    """Return the function of this data type that each name or synonym stands for. Other names are omitted."""
+    declared = declared_functions(model)
+    index = _index_by_any_name(tuple(declared.values()))
+    found = {name: declared.get(name) or index.get(simplify_name(name)) for name in names}
+    return {name: function for name, function in found.items() if function is not None}
+
+
+def meanings(names: Iterable[str], model: str | Specification | None = None) -> dict[str, Function]:
+    """Return the function that each of a history's function names stands for. Unknown names are omitted.
+
+    The names explain each other: `get` is a read beside `set`, and a dequeue beside `offer`. Each has its
+    meaning in `model`, or else in the built-in type that has most of the names, or else in the next best.
+    """
+    distinct = list(dict.fromkeys(names))
+    known = [name for name in distinct if simplify_name(name) in _list_known_names()]
+    matches = sorted((match_functions(known, datatype) for datatype in _TYPES), key=_rank, reverse=True)
+    found = {} if model is None else match_functions(distinct, model)
+    for match in matches:
+        found = match | found
+    return found
+
+
+@cache
+def possible_meanings(name: str) -> tuple[Function, ...]:
+    """Return what a name stands for in each built-in type that has it, for a name without a history."""
+    return tuple(one for datatype in _TYPES for one in match_functions([name], datatype).values())
+
+
+def list_names(condition: Callable[[Function], bool], *, synonyms: bool = True) -> frozenset[str]:
+    """Return the names, as declared, that stand for a function with this condition in some built-in type."""
+    functions = (one for cls in SPECIFICATIONS.values() for one in cls.declarations)
+    return frozenset(
+        name
+        for one in functions
+        for name, meant in one.by_name().items()
+        if condition(meant) and (synonyms or name == one.name)
+    )
+
+
+def _rank(match: Mapping[str, Function]) -> tuple[int, int]:
+    """Prefer the type that has more of the names, and then the one that needs fewer synonyms."""
+    return len(match), sum(simplify_name(name) == simplify_name(one.name) for name, one in match.items())
+
+
+@cache
+def _index_by_own_name(cls: type[Specification]) -> dict[str, Function]:
+    return {function.name: function for function in cls.declarations}
+
+
+@cache
+def _index_by_any_name(functions: tuple[Function, ...]) -> dict[str, Function]:
+    return {simplify_name(name): meant for one in functions for name, meant in one.by_name().items()}
+
+
+@cache
+def _list_known_names() -> frozenset[str]:
+    indexes = (_index_by_any_name(cls.declarations) for cls in SPECIFICATIONS.values())
+    return frozenset(name for index in indexes for name in index)
