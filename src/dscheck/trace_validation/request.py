@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
+
+from dscheck.histories.sources.records import ReadOptions
 
 DEFAULT_MAX_HIDDEN: Final = 3
 DEFAULT_MAX_STEPS: Final = 100_000
-
-
-class ReadOptions(NamedTuple):
-    encoding: str | None = None
-    ignore_lines: re.Pattern[str] | None = None
-    truncated: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

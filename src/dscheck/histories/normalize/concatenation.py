@@ -32,7 +32,7 @@ def concatenate(parts: Sequence[Rows], mapping: Mapping[str, str]) -> tuple[Rows
     report = Report(parts[0].report.path)
     for part in parts:
         report.guesses += part.report.guesses
-        report.unused_sheets += part.report.unused_sheets
+        report.left_out += part.report.left_out
         report.dropped += part.report.dropped
     truncated_rows = sum(part.truncated_rows for part in parts)
     offsets = [get_line_offset(index) for index, part in enumerate(parts) if len(part.lines)] or [0]

@@ -8,12 +8,15 @@ from pathlib import Path
 from typing import Final
 
 from dscheck.common.account import Guess, Omission
-from dscheck.histories.accounting import count_omission, name_omission
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.errors import HistoryError
 
 NO_OPERATION: Final = "without an operation"
+NO_RECORD: Final = "without a record"
 REPEATED_HEADER: Final = "the header again"
 IGNORED: Final = "matched by --ignore-lines"
+_SKIP_LINES: Final = "skip such lines with --ignore-lines"
+CHOOSE_TABLE: Final = "choose the table with --table"
 
 
 @dataclass(slots=True)
@@ -27,7 +30,8 @@ class Report:
     guesses: list[Guess] = field(default_factory=list)
     dropped: Counter[str] = field(default_factory=Counter)
     """The number of dropped lines by reason."""
-    unused_sheets: list[str] = field(default_factory=list)
+    left_out: list[Omission] = field(default_factory=list)
+    """Other omissions, such as unused sheets."""
     error: HistoryError | None = None
 
     def refuse(self, problem: str, *, line: int | None = None, fix: str | None = None) -> None:
@@ -41,7 +45,12 @@ class Report:
 
 
 def list_omissions(*reports: Report) -> list[Omission]:
-    """Return the dropped lines of all reports by reason, and the unused sheets."""
+    """Return the dropped lines of all reports by reason, and their other omissions."""
     dropped = sum((report.dropped for report in reports), Counter[str]())
-    sheets = name_omission("sheet", (name for report in reports for name in report.unused_sheets))
-    return [*(count_omission(count, "line", reason) for reason, count in dropped.items()), sheets]
+    lines = [
+        count_omission(
+            count, "line", reason, remedy=_SKIP_LINES, ignored=reason in (IGNORED, REPEATED_HEADER)
+        )
+        for reason, count in dropped.items()
+    ]
+    return [*lines, *(omission for report in reports for omission in report.left_out)]

@@ -96,23 +96,35 @@ def find_header(lines: Iterable[str], mapping: Mapping[str, str]) -> Header | No
     return fallback
 
 
+def take_first_line(lines: Sequence[str]) -> Header:
+    """Return the first line that is not blank as the header."""
+    first = next((index for index, line in enumerate(lines) if line.strip()), 0)
+    return Header(first, ",", _split_header("".join(lines[first : first + 1]), ","), is_certain=False)
+
+
+def is_decoration(line: str) -> bool:
+    """Return whether a line is a rule, or names the separator."""
+    return bool(_DECLARATION.fullmatch(line) or _RULE.fullmatch(line))
+
+
 def split_table(lines: Iterator[str], mapping: Mapping[str, str], report: Report) -> Rows:
     """Parse the lines of a table, which include their line ends. Raises HistoryError if it is malformed."""
-    csv.field_size_limit(_MAX_CELL_LENGTH)
     start = list(islice(lines, _MAX_TITLE_LINES))
-    header = find_header(start, mapping)
-    if header is None:
-        first = next((index for index, line in enumerate(start) if line.strip()), 0)
-        header = Header(first, ",", _split_header("".join(start[first : first + 1]), ","), is_certain=False)
+    header = find_header(start, mapping) or take_first_line(start)
     titles = [
         (number, _split_header(line, header.separator) or [line])
         for number, line in enumerate(start[: header.offset], 1)
-        if not _DECLARATION.fullmatch(line) and not _RULE.fullmatch(line)
+        if not is_decoration(line)
     ]
-    body = chain(start[header.offset + 1 :], lines)
+    return collect_rows(header.names, titles, split_rows(chain(start, lines), header), mapping, report)
+
+
+def split_rows(lines: Iterator[str], header: Header) -> Iterator[Row]:
+    """Yield the rows below the header, given all lines of a table. Raises HistoryError for invalid CSV."""
+    csv.field_size_limit(_MAX_CELL_LENGTH)
+    header_line = next(islice(lines, header.offset, None), "")
     split = _split_at_bars if header.separator in _BARS else _split_csv
-    rows = split(body, header, "".join(start[header.offset : header.offset + 1]))
-    return collect_rows(header.names, titles, rows, mapping, report)
+    return split(lines, header, header_line)
 
 
 def collect_rows(

@@ -19,7 +19,7 @@ from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.statuses import Status, classify_error, lookup_status, normalise_word
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.history import FAIL, INFO, OK
-from dscheck.histories.sources.column import MISSING as MISSING  # noqa: PLC0414
+from dscheck.histories.sources.column import MISSING as MISSING
 
 _NULLS: Final = ("", "nil", "null", "None", "NULL")
 AMBIGUOUS_NULLS: Final = {

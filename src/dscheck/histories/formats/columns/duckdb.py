@@ -6,33 +6,23 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.databases import read_database
-from dscheck.histories.formats.columns.libraries import import_optional
+from dscheck.histories.formats.columns.mapping import parse_mapping
+from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import History
+from dscheck.histories.sources.databases import is_duckdb, load_duckdb
 
 NAME: Final = "duckdb"
 SUMMARY: Final = "a table in a DuckDB file, with columns as for csv; needs duckdb"
 
-_MAGIC: Final = b"DUCK"
-_MAGIC_OFFSET: Final = 8
-"""A checksum comes first."""
-
 
 def recognises(head: bytes, path: Path) -> int:
     """Score the file by its magic number."""
-    return 95 if head[_MAGIC_OFFSET:].startswith(_MAGIC) else 0
+    return 95 if is_duckdb(head) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:
-    """Read a table. `columns` is "role=column,...", and `table` is its name. `line` is the row number, from
-    1.
+    """Read a table. `columns` is "role=column,...", and `table` is its name. `line` counts rows from 1.
 
     Raises HistoryError if the table is invalid or duckdb is not installed.
     """
-    duckdb = import_optional("duckdb", "DuckDB", path)
-    try:
-        with duckdb.connect(str(path), read_only=True) as database:
-            return read_database(database, path, NAME, columns, table)
-    except duckdb.Error as error:
-        raise HistoryError(f"DuckDB cannot read the file: {str(error)[:200]}", file=path) from None
+    return read_rows([load_duckdb(path, parse_mapping(columns), table)], NAME, columns)

@@ -1,31 +1,23 @@
-"""Read Parquet tables with pyarrow.
-
-Roles are assigned as for CSV. Times may be Parquet timestamps.
-"""
+"""The Parquet format. Roles are assigned as for CSV, and times may be Parquet timestamps."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.libraries import BATCH_ROWS, import_optional
 from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import History
-from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.rows import Rows
-from dscheck.histories.size_limits import current_limits
+from dscheck.histories.sources.parquet import PARQUET_MAGIC, load_parquet
 
 NAME: Final = "parquet"
 SUMMARY: Final = "a Parquet table, with columns as for csv; needs pyarrow"
 
-_MAGIC: Final = b"PAR1"
-
 
 def recognises(head: bytes, path: Path) -> int:
     """Score the file by its magic number."""
-    return 95 if head.startswith(_MAGIC) else 0
+    return 95 if head.startswith(PARQUET_MAGIC) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
@@ -38,30 +30,4 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
 
 def load_rows(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Rows:
     """Return the cells of the file."""
-    pyarrow, parquet = (import_optional(module, "Parquet", path) for module in ("pyarrow", "pyarrow.parquet"))
-    try:
-        with parquet.ParquetFile(path) as file:
-            current_limits().check_size(path, _estimate_decoded_size(file.metadata), path.stat().st_size)
-            headers = file.schema_arrow.names
-            cells: list[list[Any]] = [[] for _ in headers]
-            for batch in file.iter_batches(BATCH_ROWS):
-                for column, new_cells in zip(cells, batch.columns, strict=True):
-                    column += _convert_timestamps(pyarrow, new_cells).to_pylist()
-            lines = range(1, file.metadata.num_rows + 1)
-    except (pyarrow.ArrowException, OSError, UnicodeDecodeError, ValueError, OverflowError) as error:
-        raise HistoryError(f"pyarrow cannot read the file: {str(error)[:200]}", file=path) from None
-    return Rows(headers, cells, lines, Report(path))
-
-
-def _estimate_decoded_size(metadata: Any) -> int:
-    """Estimate the decompressed bytes: at least one per value, even in a run-length encoded column."""
-    groups = map(metadata.row_group, range(metadata.num_row_groups))
-    chunks = (group.column(index) for group in groups for index in range(group.num_columns))
-    return sum(max(chunk.total_uncompressed_size, chunk.num_values) for chunk in chunks)
-
-
-def _convert_timestamps(pyarrow: Any, column: Any) -> Any:
-    """Convert a timestamp column to nanoseconds, and leave other columns unchanged."""
-    if pyarrow.types.is_timestamp(column.type):
-        return column.cast(pyarrow.timestamp("ns", column.type.tz)).cast(pyarrow.int64())
-    return column
+    return load_parquet(path)

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import sqlite3
 from collections.abc import Mapping
+from contextlib import closing
 from pathlib import Path
 from typing import Any, Final
 
 from dscheck.common.account import Guess
-from dscheck.histories.accounting import name_omission, with_account
+from dscheck.histories.accounting import name_omission
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.libraries import BATCH_ROWS
-from dscheck.histories.formats.columns.mapping import is_history, parse_mapping
-from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.formats.columns.tables import read_table
-from dscheck.histories.history import History
+from dscheck.histories.formats.columns.mapping import is_history
+from dscheck.histories.normalize.report import CHOOSE_TABLE, Report
+from dscheck.histories.normalize.rows import Rows
+from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional
 
 _COLUMNS_SQL: Final = {
     "sqlite": "SELECT 'main', 'main', t.name, c.name, '' FROM sqlite_master t, pragma_table_info(t.name) c "
@@ -26,14 +28,38 @@ _TIMESTAMP_TYPE_PREFIX: Final = "TIMESTAMP"
 """Such columns are read with `epoch_ns`, because DuckDB's client truncates them to microseconds."""
 
 
-def read_database(
-    database: Any, path: Path, format: str, columns: str | Mapping[str, str] | None, table: str | None
-) -> History:
-    """Read the named table, or else the only one that looks like a history. `line` is the row number, from 1.
+def is_sqlite(head: bytes) -> bool:
+    """Return whether a file begins like an SQLite database."""
+    return head.startswith(b"SQLite format 3\0")
 
-    Raises HistoryError if the table is invalid or the choice is ambiguous.
-    """
-    mapping = parse_mapping(columns)
+
+def is_duckdb(head: bytes) -> bool:
+    """Return whether a file begins like a DuckDB database: with a checksum, and then the magic number."""
+    return head[8:12] == b"DUCK"
+
+
+def load_sqlite(path: Path, mapping: Mapping[str, str], table: str | None) -> Rows:
+    """Return the named table, or else the only one that looks like a history. Raises HistoryError."""
+    try:
+        with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)) as database:
+            return _load_table(database, path, "sqlite", mapping, table)
+    except sqlite3.Error as error:
+        raise HistoryError(f"SQLite cannot read the file: {error}", file=path) from None
+
+
+def load_duckdb(path: Path, mapping: Mapping[str, str], table: str | None) -> Rows:
+    """Return the named table, or else the only one that looks like a history. Raises HistoryError."""
+    duckdb = import_optional("duckdb", "DuckDB", path)
+    try:
+        with duckdb.connect(str(path), read_only=True) as database:
+            return _load_table(database, path, "duckdb", mapping, table)
+    except duckdb.Error as error:
+        raise HistoryError(f"DuckDB cannot read the file: {str(error)[:200]}", file=path) from None
+
+
+def _load_table(
+    database: Any, path: Path, format: str, mapping: Mapping[str, str], table: str | None
+) -> Rows:
     schemas: dict[str, dict[str, str]] = {}
     references: dict[str, str] = {}
     for catalog, schema, bare_name, header, kind in database.execute(_COLUMNS_SQL[format]).fetchall():
@@ -52,10 +78,10 @@ def read_database(
     while batch := rows.fetchmany(BATCH_ROWS):
         for column, new_cells in zip(cells, zip(*batch, strict=True), strict=True):
             column += new_cells
-    count = len(cells[0])
-    history = read_table(Table.from_columns(path, format, list(headers), cells, range(1, count + 1), mapping))
-    others = name_omission("table", [other for other in schemas if other != name])
-    return with_account(history, guesses=[Guess("table", name, "--table")], left_out=[others], warn=not table)
+    others = [other for other in schemas if other != name]
+    unused = name_omission("table", others, remedy=CHOOSE_TABLE, ignored=bool(table))
+    report = Report(path, guesses=[Guess("table", name, "--table")], left_out=[unused])
+    return Rows(list(headers), list(map(Column.of, cells)), range(1, len(cells[0]) + 1), report)
 
 
 def _choose_table(

@@ -1,0 +1,52 @@
+"""Find the records in a JSON value. A path such as "data.spans" names fields, and passes through lists."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Any, Final
+
+_MAX_DEPTH: Final = 8
+_SAMPLE_ITEMS: Final = 100
+
+
+def find_items(value: Any, path: str) -> tuple[list[Any], int]:
+    """Return the items at a path, and the number of values on the way that lack the next field.
+
+    A field's own name may contain points.
+    """
+    items: list[Any] = []
+    lacking = 0
+    pending = [(value, path)]
+    while pending:
+        value, path = pending.pop()
+        if not path:
+            items += value if isinstance(value, list | tuple) else [] if value is None else [value]
+        elif isinstance(value, list | tuple):
+            pending += [(item, path) for item in reversed(value)]
+        else:
+            name = path if isinstance(value, dict) else ""
+            while name and name not in value:
+                name = name.rpartition(".")[0]
+            if name:
+                pending.append((value[name], path[len(name) + 1 :]))
+            else:
+                lacking += 1
+    return items, lacking
+
+
+def list_record_paths(value: Any) -> list[str]:
+    """Return the paths of the lists of objects in a value, outermost first. Long lists are sampled."""
+    paths: list[str] = []
+    level: dict[str, list[Any]] = {"": value if isinstance(value, list) else [value]}
+    for _ in range(_MAX_DEPTH):
+        deeper: dict[str, list[Any]] = defaultdict(list)
+        for prefix, owners in level.items():
+            for owner in owners[:_SAMPLE_ITEMS]:
+                for name, field in owner.items() if isinstance(owner, dict) else ():
+                    if isinstance(field, dict):
+                        deeper[f"{prefix}{name}."].append(field)
+                    elif isinstance(field, list) and field and isinstance(field[0], dict):
+                        deeper[f"{prefix}{name}."] += field[:_SAMPLE_ITEMS]
+                        paths.append(f"{prefix}{name}")
+        level = deeper
+    return list(dict.fromkeys(paths))

@@ -1,0 +1,232 @@
+"""Files as streams of records, for mappings: JSON, tables, logfmt or plain text.
+
+Compression, encodings, Docker's wrapper and `ignore_lines` are handled by the same steps as for histories.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing, contextmanager
+from io import StringIO
+from itertools import chain, islice
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.account import Account, Guess
+from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.files import is_stream, peek, read_decompressed
+from dscheck.histories.normalize.docker import is_docker_log, unwrap_docker_log
+from dscheck.histories.normalize.lines import drop_matching, iter_blocks
+from dscheck.histories.normalize.logfmt import parse_logfmt
+from dscheck.histories.normalize.objects import parse_json_object
+from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
+from dscheck.histories.normalize.rows import Header, find_header, take_first_line
+from dscheck.histories.normalize.text import is_binary, normalise_text
+from dscheck.histories.sources.json_paths import find_items, list_record_paths
+from dscheck.histories.sources.table_records import (
+    SKIP_FIX,
+    Record,
+    detect_header,
+    iter_loaded_records,
+    iter_text_records,
+    load_binary_table,
+)
+
+_HEAD_BYTES: Final = 1 << 16
+_SAMPLE_LINES: Final = 200
+_OBJECT_START: Final = re.compile(r'\{\s*+"')
+_OBJECT_PART: Final = re.compile(r'"\s*+:|^\s*+[{}]|[{}][\s,]*+$')
+"""A sign that a line is a damaged JSON object."""
+_ARRAY: Final = re.compile(rb"\s*+\[\s*+[{\]]")
+_OPEN_OBJECT: Final = re.compile(rb'\s*+\{\s*+"[^\n]*[{\[,][ \t\r]*+\n')
+"""The first line begins an object that the next line continues."""
+
+
+class ReadOptions(NamedTuple):
+    """The options of reading records."""
+
+    encoding: str | None = None
+    ignore_lines: re.Pattern[str] | None = None
+    truncated: bool = False
+    """Whether to ignore an incomplete last line."""
+    records: str | None = None
+    """The path of the records in each JSON value, such as "hits.hits"."""
+    table: str | None = None
+    """The sheet of a workbook, or the table of a database."""
+
+
+class RecordReader:
+    """One pass over a file, or over records from Python.
+
+    Records have the number of their line, but the records of a single JSON value are numbered from 1.
+    """
+
+    def __init__(self, name: str, source: Path | Sequence[Any], options: ReadOptions) -> None:
+        self.name, self._source, self._options = name, source, options
+        self.format = "records"
+        """Once reading has begun: json, table, logfmt or text; or records, if they come from Python."""
+        self._report = Report(Path(name))
+        self._lines: Iterator[str] = iter(())
+        self._line_count = 0
+
+    def read(self) -> Iterator[Record]:
+        """Yield the records. Raises HistoryError, with the place, for a damaged one."""
+        try:
+            if isinstance(self._source, Path):
+                with self._open(self._source) as (head, chunks):
+                    yield from self._select(self._read_file(self._source, head, chunks))
+            else:
+                self._line_count = len(self._source)
+                yield from self._select(enumerate(self._source, 1))
+        except HistoryError as error:
+            error.file = error.file or self.name
+            raise
+
+    def count_lines(self) -> int:
+        """Return the number of lines. This skips the records that were not read yet."""
+        for _ in self._lines:
+            pass
+        return self._line_count
+
+    @property
+    def account(self) -> Account:
+        """The guesses and omissions so far."""
+        omissions = (one for one in list_omissions(self._report) if one.count)
+        return Account(guesses=tuple(self._report.guesses), left_out=tuple(omissions))
+
+    @contextmanager
+    def _open(self, file: Path) -> Iterator[tuple[bytes, Iterator[bytes]]]:
+        """Yield the start of the text, and all of it."""
+        with closing(read_decompressed(file)) as raw:
+            yield peek(normalise_text(raw, self._report, self._options.encoding), _HEAD_BYTES)
+
+    def _read_file(self, file: Path, head: bytes, chunks: Iterator[bytes]) -> Iterator[Record]:
+        rows = None if is_stream(file) else load_binary_table(file, head, self._options.table)
+        if rows is not None:
+            self.format, self._report = "table", rows.report
+            self._line_count = rows.lines[-1] if len(rows.lines) else 0
+            return iter_loaded_records(rows)
+        if is_binary(head):
+            raise HistoryError("the file is not text", fix="save the log as JSON lines")
+        if self._options.table is not None:
+            raise WrongOption("the file is not a workbook or a database", fix="omit {table=}")
+        if is_docker_log(head):
+            head, chunks = peek(unwrap_docker_log(chunks, head, self._report), _HEAD_BYTES)
+        if self._options.ignore_lines:
+            head, chunks = peek(drop_matching(chunks, self._options.ignore_lines, self._report), _HEAD_BYTES)
+        self._lines = chain.from_iterable(map(self._split, iter_blocks(chunks)))
+        return self._parse(head)
+
+    def _split(self, block: bytes) -> Iterable[str]:
+        self._report.check()
+        self._line_count += block.count(b"\n") + (not block.endswith(b"\n"))
+        return StringIO(block.decode(errors="replace"), newline="\n")
+
+    def _parse(self, head: bytes) -> Iterator[Record]:
+        self.format = "json"
+        if _ARRAY.match(head):
+            return self._number(self._parse_document("".join(self._lines)))
+        start = list(islice(self._lines, _SAMPLE_LINES))
+        lines = chain(start, self._lines)
+        sample = [line for line in head.split(b"\n", _SAMPLE_LINES)[:_SAMPLE_LINES] if line.strip()]
+        if header := self._find_header(start):
+            self.format = "table"
+            return iter_text_records(start, lines, header, self._report)
+        if sample and sample[0].rstrip() == b"{":
+            return self._parse_json_lines(_join_objects(enumerate(lines, 1)))
+        if _OPEN_OBJECT.match(head) and not sample[0].rstrip().endswith(b"},"):
+            return iter([(1, self._parse_document("".join(lines)))])
+        if any(line.lstrip().startswith(b"{") or parse_json_object(line) for line in sample):
+            return self._parse_json_lines(enumerate(lines, 1))
+        pairs = sum(bool(parse_logfmt(line.decode(errors="replace"))) for line in sample)
+        self.format = "logfmt" if 2 * pairs > len(sample) else "text"
+        self._report.guesses.append(Guess("lines", self.format))
+        texts = ((number, line.strip()) for number, line in enumerate(lines, 1) if not line.isspace())
+        if self.format == "text":
+            return ((number, {"text": text}) for number, text in texts)
+        return ((number, {"text": text, **parse_logfmt(text)}) for number, text in texts)
+
+    def _find_header(self, start: Sequence[str]) -> Header | None:
+        """Return the header if the file is a table, by its suffix or else by its first lines."""
+        if self._has_table_suffix():
+            return find_header(start, {}) or take_first_line(start)
+        return detect_header(start)
+
+    def _has_table_suffix(self) -> bool:
+        return bool({".csv", ".tsv"} & {*Path(self.name.lower()).suffixes})
+
+    def _parse_json_lines(self, lines: Iterable[tuple[int, str]]) -> Iterator[Record]:
+        decode = json.JSONDecoder().raw_decode
+        record: Any = {}
+        for number, line in lines:
+            start = 0 if line[0] == "{" else self._find_object(line, number, record)
+            if start is None:
+                continue
+            try:
+                record, end = decode(line, start)
+                if line[end:] != "\n" and line[end:].strip():
+                    raise json.JSONDecodeError("Extra data", line, end)
+            except (ValueError, RecursionError) as error:
+                is_last = not line.endswith("\n")
+                if is_last and self._options.truncated:
+                    self._report.dropped["incomplete, at the end"] += 1
+                    return
+                problem = f"the line is not valid JSON ({getattr(error, 'msg', 'too deep or too long')})"
+                cut_off = "if the log was cut off, ignore its last line with {truncated=True}"
+                raise HistoryError(problem, line=number, fix=cut_off if is_last else SKIP_FIX) from None
+            yield number, record
+
+    def _find_object(self, line: str, number: int, previous: Any) -> int | None:
+        """Return the offset of the object after a line's prefix, or None if the line is harmless text."""
+        found = _OBJECT_START.search(line)
+        if _OBJECT_PART.search(line, 0, found.start() if found else len(line)):
+            raise HistoryError("the line is not a whole JSON object", line=number, fix=SKIP_FIX)
+        if found:
+            return found.start()
+        if len(parse_logfmt(line).keys() & previous) > 1:
+            problem = "the line has the fields of a record, but is not JSON"
+            raise HistoryError(problem, line=number, fix=SKIP_FIX)
+        self._report.dropped[NO_RECORD] += not line.isspace()
+        return None
+
+    def _parse_document(self, text: str) -> Any:
+        try:
+            return json.loads(text)
+        except (ValueError, RecursionError) as error:
+            line, problem = getattr(error, "lineno", None), getattr(error, "msg", "too deep or too long")
+            raise HistoryError(f"the file is not valid JSON ({problem})", line=line) from None
+
+    def _number(self, records: Sequence[Any]) -> Iterator[Record]:
+        self._line_count = len(records)
+        return enumerate(records, 1)
+
+    def _select(self, values: Iterator[Record]) -> Iterator[Record]:
+        """Return the records at the path of the option `records`."""
+        return values if self._options.records is None else self._iter_items(values, self._options.records)
+
+    def _iter_items(self, values: Iterator[Record], path: str) -> Iterator[Record]:
+        first = list(islice(values, 2))
+        is_found = False
+        for number, value in chain(first, values):
+            items, lacking = find_items(value, path)
+            is_found = is_found or bool(items) or not lacking
+            self._report.dropped[f"without {path}"] += bool(lacking)
+            yield from self._number(items) if len(first) == 1 else ((number, item) for item in items)
+        if first and not is_found:
+            paths = ", ".join(list_record_paths(first[0][1]))
+            fix = f"the lists of objects are at {paths}" if paths else "omit records="
+            raise HistoryError(f"the file has nothing at records={path!r}", fix=fix)
+
+
+def _join_objects(lines: Iterator[tuple[int, str]]) -> Iterator[tuple[int, str]]:
+    """Join the lines of each indented JSON object, as from `jq`, under the number of the first."""
+    for number, line in lines:
+        parts = [line]
+        if line.rstrip() == "{":
+            for _, following in lines:
+                parts.append(following)
+                if following.startswith("}"):
+                    break
+        yield number, "".join(parts)

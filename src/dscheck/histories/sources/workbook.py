@@ -1,0 +1,193 @@
+"""Read a sheet of an xlsx workbook with openpyxl. Cells are read like those of CSV."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from datetime import date, time
+from importlib import import_module
+from itertools import chain, islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+from xml.parsers import expat
+
+from dscheck.common.account import Guess
+from dscheck.histories.accounting import name_omission
+from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.normalize.archives import check_zip, open_zip
+from dscheck.histories.normalize.report import CHOOSE_TABLE, Report
+from dscheck.histories.normalize.rows import Row, Rows, collect_rows, is_header
+
+if TYPE_CHECKING:
+    from zipfile import ZipFile
+
+_MAX_TITLE_ROWS: Final = 100
+_MAX_EXACT_NUMBER: Final = 2**53
+"""A spreadsheet stores every number as a 64-bit float."""
+_LAST_ROW: Final = 1 << 20
+_LAST_COLUMN: Final = 1 << 14
+_MAX_DEPTH: Final = 100
+_ALLOWED_GAPS: Final = 1 << 22
+_ALLOWED_GAPS_PER_CELL: Final = 50
+
+
+class _RoundedNumber(str):
+    """The text of a number that is too large for a spreadsheet to store exactly."""
+
+    __slots__ = ()
+
+
+def load_sheet(path: Path, mapping: Mapping[str, str], table: str | None) -> Rows:
+    """Return the cells of the sheet `table`, or else of the only one with a history. Raises HistoryError."""
+    report = Report(path)
+    with open_zip(path) as archive:
+        check_zip(archive, path)
+        _check_shape(archive, path)
+    with _open_workbook(path, data_only=True) as values, _open_workbook(path, data_only=False) as formulas:
+        names = [sheet.title for sheet in values.worksheets]
+        name = _choose_sheet(values, names, mapping, table)
+        report.guesses.append(Guess("table", name, "--table"))
+        others = [other for other in names if other != name]
+        report.left_out.append(name_omission("sheet", others, remedy=CHOOSE_TABLE, ignored=bool(table)))
+        rows = _iter_rows(values[name])
+        start = list(islice(rows, _MAX_TITLE_ROWS))
+        fallback = next((index for index, (_, cells) in enumerate(start) if sum(map(bool, cells)) > 1), None)
+        index = next((index for index, (_, cells) in enumerate(start) if is_header(cells, mapping)), fallback)
+        if index is None:
+            raise HistoryError(
+                f"the sheet {name!r} has no header", fix="it needs a header and at least one row"
+            )
+        headers = start[index][1]
+        padded = (
+            (line, cells + [""] * (len(headers) - len(cells)))
+            for line, cells in chain(start[index + 1 :], rows)
+        )
+        result = collect_rows(headers, start[:index], padded, mapping, report)
+        _check_cells(result, formulas[name], mapping)
+    return result
+
+
+def _check_shape(archive: ZipFile, path: Path) -> None:
+    """Raise HistoryError if a small workbook would take long to read: openpyxl fills in every gap."""
+    for member in archive.infolist():
+        parser, shape = expat.ParserCreate(namespace_separator=" "), _ShapeChecker(path, member.filename)
+        parser.StartElementHandler, parser.EndElementHandler = shape.enter, shape.leave
+        # pictures are not XML, and openpyxl reports damaged XML
+        with archive.open(member) as file, suppress(expat.ExpatError, ValueError, LookupError):
+            parser.ParseFile(file)
+
+
+class _ShapeChecker:
+    """Checks the nesting and the cell positions in one XML file of a workbook."""
+
+    def __init__(self, path: Path, member: str) -> None:
+        self._path, self._member = path, member
+        self._depth = self._column = self._cells = self._gaps = 0
+
+    def enter(self, tag: str, attributes: dict[str, str]) -> None:
+        self._depth += 1
+        if self._depth > _MAX_DEPTH:
+            raise self._make_error(f"is nested more than {_MAX_DEPTH} deep")
+        if tag.endswith("/main c"):
+            self._add_cell(attributes.get("r", ""))
+        elif tag.endswith("/main row"):
+            self._column = 0
+            if float(number := attributes.get("r", "0")) > _LAST_ROW:
+                raise self._make_error(f"has a row {number}, but a sheet ends at row {_LAST_ROW:,}")
+
+    def leave(self, _tag: str) -> None:
+        self._depth -= 1
+
+    def _add_cell(self, reference: str) -> None:
+        column = 0
+        for letter in reference.rstrip("0123456789").replace("$", "").upper()[:4]:
+            column = 26 * column + ord(letter) - ord("A") + 1
+        column = column or self._column + 1
+        if column > _LAST_COLUMN:
+            raise self._make_error(f"has a cell {reference or column}, but a sheet ends at column XFD")
+        self._gaps += max(column - self._column - 1, 0)
+        self._column, self._cells = column, self._cells + 1
+        if self._gaps > _ALLOWED_GAPS + _ALLOWED_GAPS_PER_CELL * self._cells:
+            problem = f"has many cells far to the right of the others, such as {reference}"
+            raise self._make_error(problem, "delete those columns, or save the sheet as CSV")
+
+    def _make_error(self, problem: str, fix: str = "save it again, or as CSV") -> HistoryError:
+        return HistoryError(f"{self._member} of the workbook {problem}", file=self._path, fix=fix)
+
+
+@contextmanager
+def _open_workbook(path: Path, *, data_only: bool) -> Iterator[Any]:
+    openpyxl = import_module("openpyxl")
+    try:
+        with warnings.catch_warnings(), path.open("rb") as file:
+            warnings.simplefilter("ignore")  # about styles and extensions
+            with closing(openpyxl.load_workbook(file, read_only=True, data_only=data_only)) as workbook:
+                yield workbook
+    except (HistoryError, MemoryError):
+        raise
+    except Exception as error:  # openpyxl passes on whatever its parsers raise
+        if not type(error).__module__.startswith("dscheck"):
+            problem = f"the workbook cannot be read ({str(error)[:200]})"
+            raise HistoryError(problem, file=path, fix="save it again, or as CSV") from error
+        raise
+
+
+def _choose_sheet(workbook: Any, names: list[str], mapping: Mapping[str, str], table: str | None) -> str:
+    if table is not None:
+        if table not in names:
+            raise WrongOption(f"there is no sheet {table!r}", fix=f"the sheets are {', '.join(names)}")
+        return table
+    fitting = [
+        name
+        for name in names
+        if any(is_header(cells, mapping) for _, cells in islice(_iter_rows(workbook[name]), _MAX_TITLE_ROWS))
+    ]
+    if len(fitting or names) == 1:
+        return (fitting or names)[0]
+    problem = (
+        f"{'each' if fitting else 'none'} of the sheets {', '.join(fitting or names)} looks like a history"
+    )
+    raise HistoryError(problem, fix="choose one: {table=...}")
+
+
+def _iter_rows(sheet: Any) -> Iterator[Row]:
+    """Yield the rows that have cells, without the empty cells at their end."""
+    sheet.reset_dimensions()  # some writers declare them wrongly
+    for number, values in enumerate(sheet.iter_rows(values_only=True), 1):
+        cells = list(map(_format_cell, values))
+        while cells and not cells[-1]:
+            cells.pop()
+        if cells:
+            yield number, cells
+
+
+def _format_cell(value: Any) -> str:
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, int | float) and abs(value) >= _MAX_EXACT_NUMBER:
+        return _RoundedNumber(value)
+    if isinstance(value, date | time):
+        return value.isoformat()
+    return "" if value is None else str(value)
+
+
+def _check_cells(rows: Rows, formulas: Any, mapping: Mapping[str, str]) -> None:
+    """Raise HistoryError for a rounded number, or a formula without a value, in a column with a role."""
+    empty: dict[int, list[int]] = {}
+    for index in assign_roles(rows.headers, mapping).columns.values():
+        for line, cell in zip(rows.lines, rows.columns[index], strict=True):
+            if isinstance(cell, _RoundedNumber):
+                problem = f"{rows.headers[index]} has lost its precision: a spreadsheet has rounded {cell}"
+                raise HistoryError(
+                    problem, line=line, fix="use the original file, or store the column as text"
+                )
+            if not cell:
+                empty.setdefault(line, []).append(index)
+    formulas.reset_dimensions()
+    for line, values in enumerate(formulas.iter_rows(values_only=True) if empty else (), 1):
+        for index in empty.get(line, ()):
+            if index < len(values) and values[index] not in (None, ""):
+                problem = f"{rows.headers[index]} is a formula without a stored value"
+                raise HistoryError(problem, line=line, fix="replace the formulas with their values")
