@@ -28,7 +28,7 @@ from dscheck.cli.model_commands import (
     property_option,
 )
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options import allow_vacuous, integer_parser
+from dscheck.cli.options import allow_vacuous, integer_parser, strict_option
 from dscheck.cli.outputs import DIAGRAMS, JSON, Output, Outputs
 from dscheck.cli.progress import progress_line, progress_option
 from dscheck.cli.too_large import warn_if_too_large
@@ -87,6 +87,7 @@ check_options = stack(
         help="How many of the model's method calls to repeat, to detect undeclared state and nondeterminism.",
     ),
     allow_vacuous("Checks"),
+    strict_option("Checks"),
 )
 
 

@@ -23,7 +23,7 @@ from dscheck.cli.model_commands import (
     property_option,
 )
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options import allow_vacuous, integer_parser
+from dscheck.cli.options import allow_vacuous, integer_parser, strict_option
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.cli.progress import format_search_progress, progress_line, progress_option
 from dscheck.cli.text_options import text_options
@@ -86,6 +86,7 @@ _LOG_OPTIONS = (
 )
 @property_option("Checks", "Check only this invariant along the log; repeatable.")
 @allow_vacuous("Checks")
+@strict_option("Checks")
 @stack(*_LOG_OPTIONS)
 @option(
     "Limits",

@@ -12,7 +12,7 @@ import click
 from dscheck.cli import matrix_model
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option
-from dscheck.cli.options import allow_vacuous
+from dscheck.cli.options import allow_vacuous, strict_option
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.common.text import Line
 from dscheck.recording.matrix.cells import collect_columns, sum_accounts
@@ -38,6 +38,7 @@ _outputs: Final = Outputs(
 @option("Tests", "--times", type=click.IntRange(1, 100), default=3, show_default=True, help="Runs per test.")
 @option("Tests", "--program", metavar="PATH", help="The server's executable, or its folder.")
 @allow_vacuous("Tests")
+@strict_option("Tests")
 @_outputs
 def matrix(
     systems: tuple[str, ...],
@@ -46,6 +47,7 @@ def matrix(
     times: int,
     program: str | None,
     allow_vacuous: bool,
+    strict: bool,
     **options: Any,
 ) -> None:
     """Run the Hermitage tests on real databases, and show which anomalies each isolation level permits.
@@ -66,7 +68,9 @@ def matrix(
     table = Table()
     with ExitStack() as servers:  # so that they are cleaned up even if printing fails
         generators = (
-            compute_rows(kind, times, levels, url, allow_vacuous=allow_vacuous, program=program)
+            compute_rows(
+                kind, times, levels, url, allow_vacuous=allow_vacuous, strict=strict, program=program
+            )
             for kind, url in databases
         )
         system_rows = (servers.enter_context(closing(rows)) for rows in generators)

@@ -111,9 +111,13 @@ def strict_option(section: str) -> Callable[[Any], Any]:
     return option(section, "--strict", is_flag=True, callback=_refuse_with_allow_vacuous, help=text)
 
 
+class OppositeFlagsError(click.UsageError):
+    """Both `--strict` and `--allow-vacuous` were given."""
+
+
 def _refuse_with_allow_vacuous(context: click.Context, _: click.Parameter, strict: bool) -> bool:
     if strict and context.params.get("allow_vacuous"):  # known by now, because that option is eager
-        raise click.UsageError("--strict and --allow-vacuous are opposites; use only one of them")
+        raise OppositeFlagsError("--strict and --allow-vacuous are opposites; use only one of them")
     return strict
 
 

@@ -22,7 +22,7 @@ from dscheck.cli.model_commands import (
     property_option,
 )
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options import integer_parser
+from dscheck.cli.options import integer_parser, strict_option
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.cli.progress import progress_line, progress_option
 from dscheck.common.formatting import format_duration
@@ -58,6 +58,7 @@ _outputs = Outputs(
     show_default=True,
     help="Before the inductive step, check the invariants in up to N reachable states.",
 )
+@strict_option("Proof")
 @limit_options
 @_outputs
 @progress_option

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -11,7 +12,7 @@ import click
 
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option, stack
-from dscheck.cli.options import allow_vacuous, parse_seconds
+from dscheck.cli.options import allow_vacuous, parse_seconds, strict_option
 from dscheck.cli.outputs import VERIFICATION_JUNIT, Output, Outputs, render_json
 from dscheck.cli.writing import write_text
 from dscheck.common.account import Account
@@ -118,6 +119,7 @@ _OPTIONS: Final = (
     ),
     _output("--verify", is_flag=True, help="Also check the history and write an HTML report."),
     allow_vacuous("Output"),
+    strict_option("Output"),
 )
 
 
@@ -146,6 +148,7 @@ def record(
     into: Path | None,
     verify: bool,
     allow_vacuous: bool,
+    strict: bool,
     **options: Any,
 ) -> None:
     """Run a workload against a real SYSTEM and record the history of its clients' operations.
@@ -176,7 +179,7 @@ def record(
         allow_vacuous=allow_vacuous,
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, name))))
-    check = _prepare_check(run) if verify or files else None
+    check = _prepare_check(run, strict=strict) if verify or strict or files else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(name)):
         history = run.record(
             into or Path(f"{system.name}-{get_workload_name(run.workload)}"),
@@ -187,12 +190,17 @@ def record(
     ctx.exit(_report_run(history, check, files))
 
 
-def _prepare_check(run: Run) -> Callable[[Path, str], Verification]:
+def _prepare_check(run: Run, *, strict: bool) -> Callable[[Path, str], Verification]:
     """Return the check of a run's folder at a level. Misspelt level names are rejected now."""
     from dscheck.cli.run_check import check_run, validate_level_names  # lazily: the checkers load slowly
 
     validate_level_names(run.database, run.workload.verify_level)
-    return lambda folder, level: check_run(folder, run.database, level, run.workload.verify_level)
+
+    def check(folder: Path, level: str) -> Verification:
+        result = check_run(folder, run.database, level, run.workload.verify_level)
+        return replace(result, account=result.account + Account(strict=strict))
+
+    return check
 
 
 def _report_run(

@@ -9,6 +9,7 @@ import click
 
 from dscheck.cli import checkpoint_options
 from dscheck.cli.explore import explore
+from dscheck.cli.options import OppositeFlagsError
 from dscheck.cli.shared_flags import qualify_flag
 
 
@@ -34,6 +35,17 @@ def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> Non
         fix = f"change to the model's folder and run dscheck explore MODEL --checkpoint {checkpoint}"
         raise click.UsageError(f"{working_directory}, where the search was started, no longer exists; {fix}")
     os.chdir(working_directory)
-    arguments += [qualify_flag("--checkpoint"), checkpoint, *options]
-    with explore.make_context("explore", arguments, ctx.parent) as explore_context:
+    added = [qualify_flag("--checkpoint"), checkpoint, *options]
+    try:
+        explore_context = explore.make_context("explore", [*arguments, *added], ctx.parent)
+    except OppositeFlagsError:
+        explore_context = explore.make_context("explore", [*_drop_strictness(arguments), *added], ctx.parent)
+    with explore_context:
         explore.invoke(explore_context)
+
+
+def _drop_strictness(arguments: list[str]) -> list[str]:
+    """Remove the stored one of two opposite flags.  A plain `--strict` comes last: it may be the model's."""
+    flags = (qualify_flag("--strict"), qualify_flag("--allow-vacuous"), "--allow-vacuous", "--strict")
+    stored = next((flag for flag in flags if flag in arguments), None)
+    return [argument for argument in arguments if argument != stored]

@@ -17,7 +17,14 @@ from dscheck.cli.console import show
 from dscheck.cli.help_sections import Option, SectionedCommand, option
 from dscheck.cli.loading import is_reference, load
 from dscheck.cli.model_commands import limit_options
-from dscheck.cli.options import PREFIX, allow_vacuous, cluster_option, integer_parser, model_options
+from dscheck.cli.options import (
+    PREFIX,
+    allow_vacuous,
+    cluster_option,
+    integer_parser,
+    model_options,
+    strict_option,
+)
 from dscheck.cli.outputs import JSON, Output, Outputs
 from dscheck.cli.shared_flags import merge_options
 from dscheck.cli.sweep_table import SweepCell, SweepTable, run_searches
@@ -79,6 +86,7 @@ def _make_list_parser(value_type: click.ParamType[Any]) -> Callable[[str], list[
 @click.argument("names", metavar="MODEL...", nargs=-1, required=True, shell_complete=complete_models)
 @option("Checks", "--mutants", is_flag=True, help="Also check every mutant of each model.")
 @allow_vacuous("Checks")
+@strict_option("Checks")
 @_limit("--depth", type=integer_parser(minimum=0), metavar="N", help="Maximum search depth, in steps.")
 @limit_options
 @_limit(

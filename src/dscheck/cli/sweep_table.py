@@ -176,7 +176,8 @@ def _list_warnings(result: dict[str, Any]) -> list[str]:
     """Return the doubts and warnings of a result, or none if it is a violation."""
     if result["verdict"] == Verdict.VIOLATED.value:
         return []
-    return [*map(str, _get_account(result).doubts), *result.get("warnings", ())]
+    account = _get_account(result)
+    return [*map(str, account.doubts), *(() if account.strict else result.get("warnings", ()))]
 
 
 def _get_account(result: dict[str, Any]) -> Account:
@@ -193,6 +194,7 @@ def run_searches(
     cluster: str | None,
     into: Path | None,
     allow_vacuous: bool,
+    strict: bool,
 ) -> Iterator[Line]:
     """Run the table's searches and yield its heading and rows in order. Results are cached in `into`."""
     limits = {"depth": depth, "time": time, "memory": memory}
@@ -207,7 +209,7 @@ def run_searches(
         with ThreadPoolExecutor(jobs) as pool, closing(runner):
             try:
                 for result, is_reused in _map_in_order(
-                    pool, partial(_run_cell, runner, flags, into), table.cells
+                    pool, partial(_run_cell, runner, flags, into, strict=strict), table.cells
                 ):
                     yield table.add(result, is_reused=is_reused)
             finally:
@@ -225,7 +227,14 @@ def _map_in_order(
 
 
 def _run_cell(
-    runner: LocalRunner | ClusterRunner, flags: Sequence[str], into: Path | None, cell: SweepCell
+    runner: LocalRunner | ClusterRunner,
+    flags: Sequence[str],
+    into: Path | None,
+    cell: SweepCell,
+    *,
+    strict: bool,
 ) -> tuple[dict[str, Any], bool]:
+    if strict and not cell.is_mutant:  # a mutant that holds must fail the sweep, with warnings or without
+        flags = [*flags, qualify_flag("--strict")]
     job = Job.from_model(cell.model, [*cell.arguments, *flags])
     return load_or_run(job, runner, into and into / f"{cell.name}-{job.digest}.json")

@@ -17,7 +17,7 @@ from hypothesis.errors import Flaky
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.values import format_value
-from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.account import Account, Doubt, Exercise, check_strictness
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.testing.model_runs import EnabledStep, ModelWalker
@@ -27,7 +27,12 @@ _FAULTS: Final = ("crash", "restart", "lose", "duplicate", "partition", "heal")
 
 
 def conforms(
-    model: Model | type[Model], adapter: Callable[[], Any], *, steps: int = 20, allow_vacuous: bool = False
+    model: Model | type[Model],
+    adapter: Callable[[], Any],
+    *,
+    steps: int = 20,
+    allow_vacuous: bool = False,
+    strict: bool = False,
 ) -> None:
     """Drive an implementation through random runs of a model, and compare the two after each step.
 
@@ -61,12 +66,14 @@ def conforms(
         adapter: The adapter's class, or a function that returns an adapter.
         steps: The maximum number of steps in a run.
         allow_vacuous: Pass even if no step was taken, or nothing was compared after a step.
+        strict: The opposite: fail also if the account has a warning, or leaves something out.
 
     Raises:
         AssertionError: If they differ. The message shows the shortest such run that was found.
         DscheckError: If the adapter lacks a method, or returns a variable that the model does not have, or if
             nothing was tested.
     """
+    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
     model = model if isinstance(model, Model) else model()
     name = getattr(adapter, "__name__", type(adapter).__name__)
     with _open_adapter(adapter) as sample:
@@ -83,7 +90,7 @@ def conforms(
         count = plural(len(shortest.walk) - 1, "step")
         run = walker.build_run(shortest.walk)
         raise AssertionError(f"{name} differs from {model} after {count}\n\n{run}\n\n{shortest.details}")
-    require_nonvacuous(name, _build_account(counts) + Account(allow_vacuous=allow_vacuous))
+    require_nonvacuous(name, _build_account(counts) + Account(allow_vacuous=allow_vacuous, strict=strict))
 
 
 def _build_account(counts: Counter[str]) -> Account:

@@ -11,7 +11,7 @@ def require_nonvacuous(name: str, account: Account) -> None:
     """Raise DscheckError, listing what was checked and skipped, unless the test could have failed."""
     if account.verdict(complete=True) is not Verdict.HOLDS:
         details = [f"  {title:<9} {text}" for title, text in account.rows()]
-        reasons = [f"{name}: nothing was tested: {doubt}" for doubt in account.doubts]
-        raise DscheckError(
-            "\n".join([*reasons, *details, "  to accept such a test anyway, pass allow_vacuous=True"])
-        )
+        prefix = f"{name}:" if account.strict else f"{name}: nothing was tested:"
+        reasons = [f"{prefix} {doubt}" for doubt in account.doubts]
+        advice = "leave out strict=True" if account.strict else "pass allow_vacuous=True"
+        raise DscheckError("\n".join([*reasons, *details, f"  to accept such a test anyway, {advice}"]))

@@ -36,13 +36,17 @@ def build_account(
         one.name for one in declared_in(type(model)) if one.kind in kinds and one.name not in properties
     ]
     uncompared = _list_uncompared_variables(interpreter)
-    omissions = [
-        Omission(plural(reader.passed_over, "record"), reader.passed_over, "passed over by the mapping"),
-        *_list_unused_fields(reader),
+    passed_over = reader.passed_over
+    unseen = [  # no log shows all of a model
         _name_all("step", [name for name in declared if name not in taken], "never taken"),
         _name_all("variable", uncompared, "never compared"),
         _name_all("message field", list(_iter_uncompared_fields(interpreter)), "never compared"),
         _name_all("property", unchecked, "not checked"),
+    ]
+    omissions = [
+        Omission(plural(passed_over, "record"), passed_over, "passed over by the mapping", ignored=True),
+        *_list_unused_fields(reader),
+        *(replace(omission, ignored=True) for omission in unseen),
         *find_revision_omissions(model),
     ]
     checked = [Exercise("event", explained)]
@@ -78,7 +82,8 @@ def _list_unused_fields(reader: EventReader) -> Iterator[Omission]:
     for field in suspects[:_MAX_SUSPECTS]:
         yield _name_fields([field], unused[field], "rename it, or write a mapping")
     yield _name_fields(suspects[_MAX_SUSPECTS:], "not understood either", "rename them, or write a mapping")
-    yield _name_fields([field for field, reason in unused.items() if not reason], "not in the model")
+    others = _name_fields([field for field, reason in unused.items() if not reason], "not in the model")
+    yield replace(others, remedy="write a mapping, which decides what is read")
 
 
 def _name_fields(names: Sequence[str], reason: str, remedy: str = "") -> Omission:

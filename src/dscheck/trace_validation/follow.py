@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.request import resolve_model
+from dscheck.common.account import check_strictness
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import enforce_limits
 from dscheck.common.option_names import format_option
@@ -55,6 +56,7 @@ def follow(
     max_line: int | None = None,
     max_size: int | None = None,
     allow_vacuous: bool = False,
+    strict: bool = False,
     time: float | None = None,
     memory: int | None = None,
     progress: Callable[[Mapping[str, float]], None] | None = None,
@@ -82,6 +84,7 @@ def follow(
         max_size: The maximum decompressed size of a file, in bytes. The default is the larger of 1 GiB and
             100 times its size.
         allow_vacuous: Whether a log fits even if it shows no step, or has fields that look misspelt.
+        strict: Whether a log is undecided if a line or field of it was neither used nor explicitly ignored.
         time: The time limit in seconds.
         memory: The memory limit in bytes.
         progress: Called a few times per second with counters.
@@ -94,6 +97,7 @@ def follow(
         DscheckError: An argument is invalid, a line is damaged, a record is unknown, or the mapping or the
             model raised an exception. The message has the place.
     """
+    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
     model = resolve_model(model, {}, follow)
     if bool(logs) == (story is not None):
         raise DscheckError("follow needs either a log or a story")
@@ -127,6 +131,7 @@ def follow(
             until=until,
             keep_run=keep_run,
             allow_vacuous=allow_vacuous,
+            strict=strict,
             progress=progress,
         )
         return follow_logs(model, request, budget)

@@ -167,7 +167,9 @@ class Report:
             assumptions.append(
                 "one of the possible orders of the events; the invariants were checked in that one"
             )
-        own = Account(assumptions=tuple(assumptions), allow_vacuous=request.allow_vacuous)
+        own = Account(
+            assumptions=tuple(assumptions), allow_vacuous=request.allow_vacuous, strict=request.strict
+        )
         return sum((log.account for log in attempt.logs), Account()) + account + own
 
 

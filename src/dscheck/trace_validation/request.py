@@ -30,6 +30,7 @@ class Request:
     until: int | None = None
     keep_run: bool = False
     allow_vacuous: bool = False
+    strict: bool = False
     progress: Callable[[Mapping[str, float]], None] | None = None
     tries_all_orders: bool = False
     """Whether to try every interleaving of the events of different logs or nodes, instead of one."""

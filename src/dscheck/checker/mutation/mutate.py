@@ -18,7 +18,7 @@ from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.exploration import Progress
 from dscheck.checker.search.request import Audit, Engine, Symmetry, model_parameters_first, resolve_model
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
@@ -44,6 +44,7 @@ def mutate(
     disk: str | PathLike[str] | None = None,
     cluster: str | Cluster | None = None,
     allow_vacuous: bool = False,
+    strict: bool = False,
     select: Callable[[Mutation], bool] | None = None,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
@@ -63,6 +64,7 @@ def mutate(
         engine: runs are compared only with "explicit"; otherwise only the numbers of states are.
         symmetry: runs are compared only without a reduction.
         cluster: check the mutants on a Ray cluster; the model must be defined in a file of its own.
+        strict: applies to the report, which includes the warnings of the original.
         select: check only the mutations for which this returns True.
         progress: called with the counters of the original's search; then, after each mutant, with `mutants`,
             `checked`, `survived` and `seconds`.
@@ -77,6 +79,7 @@ def mutate(
         DscheckError: the model is invalid or has no source, or the cluster cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
+    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
     start, instance = monotonic(), resolve_model(model, params, mutate)
     if workers is not None and workers < 1:
         raise ValueError(f"workers={workers!r}: write a number above 0, or None for one per core")
@@ -103,7 +106,7 @@ def mutate(
         except KeyboardInterrupt:
             if raise_on_interrupt:
                 raise
-    return campaign.build_report()
+    return replace(campaign.build_report(), strict=strict)
 
 
 class _Campaign:
@@ -159,7 +162,8 @@ class _Campaign:
     def build_report(self) -> MutationReport:
         mutations = self._trial.mutations
         skipped = len(self._trial.patches) - len(self._keys)
-        unselected = [Omission(plural(skipped, "mutant"), skipped, "not selected")] if skipped else []
+        omission = Omission(plural(skipped, "mutant"), skipped, "not selected", ignored=True)
+        unselected = [omission] if skipped else []
         report = MutationReport(
             original=self._trial.original,
             mutants=tuple(self._mutants[key] for key in self._keys if key in self._mutants),

@@ -38,6 +38,7 @@ class MutationReport(Outcome):
     seconds: float = 0.0
     sources: Mapping[str, str] = field(default_factory=dict)
     """The text of each mutated file."""
+    strict: bool = False
 
     @property
     def survivors(self) -> tuple[Mutant, ...]:
@@ -75,7 +76,9 @@ class MutationReport(Outcome):
             left_out=(*self.left_out, *original.left_out),
             assumptions=original.assumptions,
             untested=(Doubt("no mutant changes a run", "raise the parameters"),) if is_idle else (),
+            warnings=tuple(dict.fromkeys((*original.warnings, *terminal.format_warnings(self)))),
             allow_vacuous=original.allow_vacuous,
+            strict=self.strict,
         )
 
     @property

@@ -58,6 +58,16 @@ def format_report(report: MutationReport, verbose: bool) -> Iterator[Line]:
         yield Line("warning" if title in ("warning", "doubt") else "note", f"  {title:<9} {text}")
 
 
+def format_warnings(report: MutationReport) -> Iterator[str]:
+    """Yield the signs that properties or comments are of no use."""
+    if report.idle_properties and report.mutants:
+        yield f"no mutant is caught by {', '.join(report.idle_properties)}"
+    if not report.catches:
+        yield "no property was checked: mark one with @always, @sometimes or @eventually"
+    for file, line in report.stale_comments:
+        yield f"{Path(file).name}:{line}: `{MARKER} REASON` accepts no mutant at this size"
+
+
 def list_facts(report: MutationReport) -> Iterator[tuple[str, str]]:
     """Yield the rows below the mutants, as (title, text)."""
     original = report.original
@@ -65,12 +75,8 @@ def list_facts(report: MutationReport) -> Iterator[tuple[str, str]]:
     yield "original", original.sentence() + (f" ({params})" if params else "")
     if catches := [f"{name} {count}" for name, count in report.catches.items() if count]:
         yield "caught by", ", ".join(catches)
-    if report.idle_properties and report.mutants:
-        yield "warning", f"no mutant is caught by {', '.join(report.idle_properties)}"
-    if not report.catches:
-        yield "warning", "no property was checked: mark one with @always, @sometimes or @eventually"
-    for file, line in report.stale_comments:
-        yield "warning", f"{Path(file).name}:{line}: `{MARKER} REASON` accepts no mutant at this size"
+    if not report.strict:  # otherwise they are among the doubts
+        yield from (("warning", text) for text in format_warnings(report))
     yield from (row for row in report.account.rows() if row[0] != "checked")
     yield from report.account.doubt_rows()
     yield "cost", f"{format_duration(report.seconds)}, at most {report.max_states:,} states for each mutant"

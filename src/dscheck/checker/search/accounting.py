@@ -108,7 +108,7 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
     if result.request.omission is not None:
         yield result.request.omission
     elif names := [name for name in declared if name not in checked]:
-        yield Omission(", ".join(names), len(names), "not selected", "leave out --property")
+        yield Omission(", ".join(names), len(names), "not selected", "leave out --property", ignored=True)
     if result.finding is None and result.stop == "exhausted" and (names := list(result.unreached)):
         yield Omission(", ".join(names), len(names), FAILED_ADVISORY)
     yield from find_revision_omissions(system.model)
@@ -120,7 +120,8 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
         if names := [entry.name for kind in LIVENESS for entry in spec.declared(kind)]:
             reason = "@refines does not check the liveness of the abstract model"
             qualified_names = ", ".join(f"{spec}.{name}" for name in names)
-            yield Omission(qualified_names, len(names), reason, f"state it in {system.model} too")
+            remedy = f"state it in {system.model} too"
+            yield Omission(qualified_names, len(names), reason, remedy, ignored=True)
 
 
 def _find_untested(result: Result) -> Iterator[Doubt]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -217,9 +218,8 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
         folder.mkdir(parents=True, exist_ok=True)
         lock_file = folder / "lock"
         had_lock_file = lock_file.exists()
-        lock = lock_file.open("a")
+        lock = _acquire_lock(lock_file)
     with lock:
-        _acquire_lock(lock)
         try:
             yield Checkpoint(folder, interval, model, request)
         except DscheckError:
@@ -254,14 +254,22 @@ def _describe_search(model: Model, request: Request) -> dict[str, Any]:
     }
 
 
-def _acquire_lock(lock: IO[str]) -> None:
-    """Lock the file exclusively until it is closed."""
-    with suppress(ImportError):  # Windows has no such locks
+def _acquire_lock(file: Path) -> IO[str]:
+    """Open the file, and lock it exclusively until it is closed."""
+    try:
         import fcntl
-
+    except ImportError:  # Windows has no such locks
+        return file.open("a")
+    while True:
+        lock = file.open("a")
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
+            lock.close()
             raise CheckpointError(
-                f"another process is searching with this checkpoint: {lock.name} is locked"
+                f"another process is searching with this checkpoint: {file} is locked"
             ) from None
+        with suppress(FileNotFoundError):
+            if os.path.samestat(os.fstat(lock.fileno()), file.stat()):
+                return lock
+        lock.close()  # its last holder removed the file after it was opened here

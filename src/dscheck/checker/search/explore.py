@@ -32,6 +32,7 @@ from dscheck.checker.search.request import (
 from dscheck.checker.search.result import Result
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common import aliases
+from dscheck.common.account import check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.garbage import collect_garbage_rarely
 from dscheck.common.interrupts import interruptible
@@ -72,6 +73,7 @@ def explore(
     disk: str | PathLike[str] | None = None,
     cluster: str | Cluster | None = None,
     allow_vacuous: bool = False,
+    strict: bool = False,
     profile: bool = False,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
@@ -111,6 +113,7 @@ def explore(
         cluster: distribute the search over a Ray cluster: "auto" for this machine's cluster, the
             "host:port" of its head, or "local" for a new one. `memory` then applies to each process.
         allow_vacuous: report "holds" even if a @bound kept a property from being tested.
+        strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
         profile: print the time of each method with the result, and include it in the JSON.
         raise_on_interrupt: on Ctrl-C, save the checkpoint and raise KeyboardInterrupt instead of returning.
             A reached limit still returns a result.
@@ -126,6 +129,7 @@ def explore(
         DscheckError: the model is invalid, or the checkpoint, cluster or symmetry cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
+    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
     model = resolve_model(model, params, explore)
     request = Request(
         depth=depth,
@@ -146,6 +150,7 @@ def explore(
         disk=None if disk is None else str(disk),
         cluster=cluster is not None,
         allow_vacuous=allow_vacuous,
+        strict=strict,
     )
     opener = None if checkpoint is None else partial(open_checkpoint, Path(checkpoint), checkpoint_interval)
     with connected(cluster) as machines, collect_garbage_rarely():
@@ -154,7 +159,7 @@ def explore(
         search = partial(race, explore=run) if engine == "auto" else run
         start = partial(search, model, request, progress=progress)
         result = raise_if_interrupted(start) if raise_on_interrupt else start()
-    return replace(result, shows_profile=True) if profile else result
+    return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
 
 
 def _checks_deadlock_by_default(model: Model) -> bool:

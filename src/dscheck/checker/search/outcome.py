@@ -5,8 +5,8 @@ from __future__ import annotations
 import inspect
 from abc import abstractmethod
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from dataclasses import asdict, dataclass, field, replace
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.checker.traces.terminal import format_finding, format_trace
@@ -89,6 +89,11 @@ class ModelOutcome(Outcome):
     def warnings(self) -> tuple[str, ...]:
         """Caveats that weaken the verdict."""
 
+    def with_warnings_accounted(self, *, strict: bool) -> Self:
+        """Return the outcome with its warnings in the account.  A violation needs no strict account."""
+        added = Account(warnings=self.warnings, strict=strict and self.finding is None)
+        return replace(self, account=self.account + added)
+
     @property
     def evidence(self) -> tuple[Finding | None, Trace | None]:
         """The finding and trace to render."""
@@ -117,7 +122,8 @@ class ModelOutcome(Outcome):
         yield from (Line("plain", f"  {title:<9} {text}") for title, text in self.summary_rows())
         yield from (Line("note", f"  {title:<9} {text}") for title, text in self.account_rows())
         yield from (Line("warning", f"  {title:<9} {text}") for title, text in self.account.doubt_rows())
-        yield from (Line("warning", f"  {'warning':<9} {text}") for text in self.warnings)
+        if not self.account.strict:  # otherwise they are among the doubts
+            yield from (Line("warning", f"  {'warning':<9} {text}") for text in self.warnings)
         yield from self._format_evidence()
 
     def _format_parameters(self) -> str:

@@ -22,7 +22,7 @@ def render_html(outcome: ModelOutcome) -> str:
             title=outcome.sentence(),
             kind=_CSS_CLASSES.get(outcome.verdict, "broken"),
             facts=tuple(outcome.summary_lines()),
-            warnings=(*doubts, *outcome.warnings),
+            warnings=(*doubts, *(() if outcome.account.strict else outcome.warnings)),
             finding=finding,
             trace=trace,
         )

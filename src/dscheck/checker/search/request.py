@@ -42,6 +42,7 @@ class Request:
     disk: str | None = None
     cluster: bool = False
     allow_vacuous: bool = False
+    strict: bool = False
     omission: Omission | None = None
     """The properties that dscheck itself has left out of `properties`."""
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.account import Account, Doubt, Exercise, check_strictness
 from dscheck.common.verdict import Verdict
 from dscheck.recording.matrix import page
 from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
@@ -55,6 +55,7 @@ def compute_rows(
     url: str = "",
     *,
     allow_vacuous: bool = False,
+    strict: bool = False,
     program: str | Path | None = None,
 ) -> Generator[Row]:
     """Execute every schedule `repetitions` times at each level, on one server, and yield a row per level.
@@ -62,6 +63,8 @@ def compute_rows(
     Schedules run concurrently, each on its own tables, because most of the time is spent waiting for locks.
     `program` is the server's executable or its folder.
     """
+    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
+    strictness = Account(allow_vacuous=allow_vacuous, strict=strict)
     concurrency = 1 if url else len(SCHEDULES)  # waiting for a pooler's connection would look like a lock
     with (
         database.started(levels[0] if levels else "", url, program=program) as server,
@@ -79,7 +82,7 @@ def compute_rows(
                 return _build_cell(
                     schedule,
                     executions,
-                    _build_account(schedule, executions, level, allow_vacuous),
+                    _build_account(schedule, executions, level) + strictness,
                     repetitions,
                 )
 
@@ -90,9 +93,7 @@ def compute_rows(
             stop_event.set()  # after an error or Ctrl-C, skip the remaining repetitions
 
 
-def _build_account(
-    schedule: Schedule, executions: Sequence[Execution], level: str, allow_vacuous: bool
-) -> Account:
+def _build_account(schedule: Schedule, executions: Sequence[Execution], level: str) -> Account:
     """Count the transactions by outcome, and report the executions that tested nothing."""
     total = len({number for number, _ in schedule.steps}) * len(executions)
     committed, refused = (
@@ -107,7 +108,6 @@ def _build_account(
     return Account(
         exercised=(Exercise("schedule", len(executions)), Exercise("transaction", total, parts)),
         untested=tuple(Doubt(f"at {level}, {reason}", remedy) for reason in dict.fromkeys(reasons) if reason),
-        allow_vacuous=allow_vacuous,
     )
 
 

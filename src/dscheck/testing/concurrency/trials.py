@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 from hypothesis import HealthCheck, Phase, Verbosity, given, settings
 from hypothesis.strategies import SearchStrategy
 
-from dscheck.common.account import Account, Doubt, Omission
+from dscheck.common.account import Account, Doubt, Omission, check_strictness
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.specifications.specification import Specification
@@ -61,6 +61,8 @@ class Options(TypedDict, total=False):
     """Hypothesis settings. `max_examples` is the number of programs."""
     allow_vacuous: bool
     """Pass even if no calls overlapped, or all of them raised. The default is False."""
+    strict: bool
+    """Fail if a method that is not excluded was skipped, or never returned. The default is False."""
 
 
 _DEFAULT_OPTIONS: Final[Options] = {
@@ -73,6 +75,7 @@ _DEFAULT_OPTIONS: Final[Options] = {
     "schedules": 100,
     "cancel": False,
     "allow_vacuous": False,
+    "strict": False,
 }
 _MAX_THREADED_PROGRAMS: Final = 50
 """Threads are slower than tasks, so they get fewer programs unless `settings` is given."""
@@ -109,6 +112,7 @@ class _Phase(NamedTuple):
 def build_test(level: Criterion, test: Test, options: Options) -> Test:
     """Return the concurrency test that replaces `test`, a function that returns the object to test."""
     _validate_options(options)
+    check_strictness(strict=options.get("strict", False), allow_vacuous=options.get("allow_vacuous", False))
 
     @wraps(test)
     def run(*args: Any, **fixtures: Any) -> None:
@@ -310,10 +314,16 @@ class _TestRunner:
         skipped = self._calls.skipped | dict.fromkeys(options["exclude"], "excluded")
         is_too_short = self._was_cut and statistics.schedules < 2 * statistics.programs + _MIN_PROGRAMS
         return account + Account(
-            left_out=tuple(Omission(f"method {name}", 1, reason) for name, reason in skipped.items()),
+            left_out=tuple(
+                Omission(
+                    f"method {name}", 1, reason, "name it in exclude=", ignored=name in options["exclude"]
+                )
+                for name, reason in skipped.items()
+            ),
             assumptions=tuple(self._list_assumptions(phases)),
             untested=(Doubt("the time ran out after a few schedules", "raise seconds="),) * is_too_short,
             allow_vacuous=options["allow_vacuous"],
+            strict=options["strict"],
         )
 
     def _list_assumptions(self, phases: Sequence[_Phase]) -> Iterator[str]:

@@ -29,6 +29,7 @@ class ProofRequest:
     time: float | None
     memory: int | None
     search: int
+    strict: bool = False
 
     def __post_init__(self) -> None:
         """Raise ValueError for an invalid option."""

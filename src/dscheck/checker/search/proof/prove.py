@@ -58,6 +58,7 @@ def prove(
     time: float | None = None,
     memory: int | None = None,
     search: int = DEFAULT_SEARCH_STATES,
+    strict: bool = False,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
     **params: Any,
@@ -75,6 +76,7 @@ def prove(
         time: stop, undecided, after this many seconds.
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
         search: the state limit of the base-case search, which also decides reachability.
+        strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
         raise_on_interrupt: on Ctrl-C, raise KeyboardInterrupt instead of returning. A reached limit still
             returns a result.
         progress: called periodically with the statistics so far.
@@ -97,9 +99,11 @@ def prove(
         time=time,
         memory=default_memory() if memory is None else memory,
         search=search,
+        strict=strict,
     )
     prover = _Prover(model, request, progress)
-    return raise_if_interrupted(prover.run) if raise_on_interrupt else prover.run()
+    proof = raise_if_interrupted(prover.run) if raise_on_interrupt else prover.run()
+    return proof.with_warnings_accounted(strict=strict)
 
 
 class _Prover:
@@ -264,7 +268,12 @@ class _Prover:
         """Return the account. If the base case has no state within the bound, nothing was checked."""
         states = self._base_stats.states if self._base_stats is not None else 0
         names = [f"{name} ({kind})" for name, kind in _list_unchecked(self._model, self._properties)]
-        left_out = [Omission(", ".join(names), len(names), "not part of the proof")] if names else []
+        remedy = "name the invariants to prove with --property, and check the rest with explore"
+        is_selection = self._request.properties is not None
+        omission = Omission(
+            ", ".join(names), len(names), "not part of the proof", remedy, ignored=is_selection
+        )
+        left_out = [omission] if names else []
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", self._counters.checked)) if states else (),
             left_out=(*left_out, *find_revision_omissions(self._model)),

@@ -81,6 +81,8 @@ def _format_stop(proof: Proof) -> str:
             return (
                 f"some variables are unbounded; from {seen}, no step violates {_join_names(proof.properties)}"
             )
+        case "proved" if proof.account.exercised:
+            return proof.account.obstacle
         case "proved":
             return "no initial state is within its bound"
         case "time":
