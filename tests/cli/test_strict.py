@@ -52,7 +52,7 @@ class Mutated(Bit):
     pass
 
 
-@mutant(breaks="is_bit")
+@mutant(of=Mutated, breaks="is_bit")
 class Harmless(Mutated):
     @action
     def reset(self) -> None:
@@ -96,8 +96,15 @@ def test_every_command_that_accepts_doubts_can_be_strict():
 
 @pytest.mark.parametrize(
     "command",
-    ["explore bits.py:Bit", "sweep bits.py:Bit", "mutate bits.py:Bit", "follow bits.py:Bit bits.py"]
-    + ["verify bits.py", "record sqlite", "matrix sqlite"],
+    [
+        "explore raft",
+        "sweep raft",
+        "mutate raft",
+        "follow raft bits.py",
+        "verify bits.py",
+        "record sqlite",
+        "matrix sqlite",
+    ],
 )
 def test_the_opposite_flags_are_a_usage_error(command):
     for flags in (["--strict", "--allow-vacuous"], ["--allow-vacuous", "--strict"]):
@@ -112,7 +119,7 @@ def test_the_opposite_flags_are_a_usage_error(command):
         lambda **both: mutate(Checked(), **both),
         lambda **both: follow(Checked(), [], **both),
         lambda **both: conforms(Checked, object, **both),
-        lambda **both: linearizable(lambda: [], **both),
+        lambda **both: linearizable(list, **both),
     ],
 )
 def test_the_opposite_keywords_are_refused(call):
@@ -203,9 +210,6 @@ def test_follow_is_undecided_if_a_field_is_not_used():
 
 
 class Constant:
-    def get(self) -> int:
-        return len([1])
-
     def fail(self) -> None:
         raise ValueError
 
@@ -224,6 +228,6 @@ def test_a_concurrency_test_fails_if_a_method_always_raises():
 
 @pytest.mark.slow
 def test_matrix_is_strict():
-    arguments = ["--isolation", "serializable", "--times", 1, "--json", "out.json"]
+    arguments = ["--times", 1, "--json", "out.json"]
     assert dscheck("matrix", "sqlite", "--strict", *arguments).exit_code == 0
     assert json.loads(Path("out.json").read_text())["account"]["strict"]
