@@ -188,10 +188,10 @@ def test_prove_needs_a_selection_if_it_cannot_cover_all_properties():
 
 @pytest.mark.slow
 def test_mutate_counts_its_own_warnings_and_those_of_the_original():
-    assert dscheck("mutate", "bits.py:Bit", "--strict").exit_code == 0
+    assert dscheck("mutate", "bits.py:Bit", "--strict", "--property", "is_set").exit_code == 0
     assert dscheck("mutate", "bits.py:Spare").exit_code == 0
     spare = dscheck("mutate", "bits.py:Spare", "--strict")
-    assert (spare.exit_code, "no warning: no mutant is caught by is_number" in spare.output) == (3, True)
+    assert (spare.exit_code, "no warning: no mutant is caught by is_bit" in spare.output) == (3, True)
     assert dscheck("mutate", "bits.py:Idle", "--only", "flip").exit_code == 0
     idle = dscheck("mutate", "bits.py:Idle", "--only", "flip", "--strict")
     assert (idle.exit_code, IDLE in idle.output, "leaves nothing" in idle.output) == (3, True, False)
@@ -209,25 +209,30 @@ def test_follow_is_undecided_if_a_field_is_not_used():
     )
 
 
-class Constant:
+class Cell:
+    value = 0
+
     def fail(self) -> None:
         raise ValueError
 
-    def count(self, number: int) -> int:
-        return number
+    def put(self, number: int) -> None:
+        self.value = number
+
+    def get(self) -> int:
+        return self.value
 
 
 @pytest.mark.slow
 def test_a_concurrency_test_fails_if_a_method_always_raises():
     size = {"clients": 2, "calls": 2, "schedules": 3}
-    linearizable(lambda: Constant(), **size)()
-    linearizable(lambda: Constant(), strict=True, exclude=["fail"], **size)()
+    linearizable(lambda: Cell(), **size)()
+    linearizable(lambda: Cell(), strict=True, exclude=["fail"], **size)()
     with pytest.raises(DscheckError, match=r"leaves nothing out: method fail \(it always raised"):
-        linearizable(lambda: Constant(), strict=True, **size)()
+        linearizable(lambda: Cell(), strict=True, **size)()
 
 
 @pytest.mark.slow
 def test_matrix_is_strict():
     arguments = ["--times", 1, "--json", "out.json"]
     assert dscheck("matrix", "sqlite", "--strict", *arguments).exit_code == 0
-    assert json.loads(Path("out.json").read_text())["account"]["strict"]
+    assert json.loads(Path("out.json").read_text())[0]["account"]["strict"]
