@@ -1,29 +1,170 @@
-"""Account for the columns of a table, or the fields of a log, that no operation was built from."""
+"""Account for the columns of a table, or the fields of a log, that no operation was built from.
+
+A column whose data are tied to the operations may hide a violation, so it is a doubt. If it may change what
+an operation means, it may also explain one, so it is a `Suspect`. Where the column's possible role is known,
+the checker settles both questions by checking the history that this role would give.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
 
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Omission
+from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission, with_account
-from dscheck.histories.history import History
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.history import History, OtherReadings, Suspect
+from dscheck.histories.sources.column import Column
+from dscheck.histories.unused_columns import clocks, flags, parameters, versions
+from dscheck.histories.unused_columns.headers import Topic, guess_topic
+from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
+from dscheck.histories.unused_columns.sample import Sample, Sampler
+from dscheck.histories.unused_columns.ties import Tie
+from dscheck.histories.vocabulary import current_vocabulary
+
+_DETECTORS: Final = (
+    clocks.find_time,
+    parameters.find_result,
+    flags.find_outcome,
+    flags.find_misses,
+    parameters.find_parameter,
+    versions.find_version,
+    versions.find_repeated_values,
+    versions.find_repeated_keys,
+    flags.find_unread_writes,
+    parameters.find_variation,
+    parameters.find_amount,
+    versions.find_key_part,
+)
+"""Each yields the ties of one kind. The first tie of a column describes it."""
 
 
 def with_unused_columns(
     history: History,
     columns: Mapping[str, Sequence[Any]],
-    lines: Sequence[int] | None,
+    lines: Sequence[int] | npt.NDArray[np.int64] | None,
     *,
     ignored: Collection[str] = (),
     named: Collection[str] = (),
+    is_mapped: bool = False,
 ) -> History:
-    """Return the history with its unused columns in the account.
+    """Return the history with its unused columns in the account, and with the suspects among them.
 
     Args:
         columns: the cells of each unused column, one for each row of the input.
-        lines: for each row of a table, the `History.line` of the operation that it belongs to. None for the
-            fields of a mapping, which have one cell for each operation of the history.
-        ignored: the headers that the user declared harmless, besides those of the option `ignore`.
+        lines: for each row of the input, the `History.line` of the operation that it belongs to. None if
+            the rows are those of the history.
+        ignored: the headers that the user declared harmless, besides those of the option `ignore`. The
+            header `a` covers `a.b`.
         named: the roles that the user has assigned, or declared absent, with the option `columns`.
+        is_mapped: whether they are the fields that a mapping never read.
     """
-    return with_account(history, left_out=[name_omission("field" if lines is None else "column", columns)])
+    noun = "field" if is_mapped else "column"
+    declared = {*ignored, *current_vocabulary().ignored}
+    skipped = [header for header in columns if _is_covered(header, declared)]
+    examined = {header: cells for header, cells in columns.items() if header not in skipped}
+    ties = _find_all_ties(history, examined, lines, named) if examined and len(history) else {}
+    doubted = [header for header, found in ties.items() if any(tie.may_hide for tie in found)]
+    harmless = [header for header in examined if header not in doubted]
+    remedy = f"use {format_option('ignore', ','.join(harmless))}"
+    listed = [
+        name_omission(noun, harmless, remedy=remedy),
+        name_omission(noun, skipped, "ignored", ignored=True),
+    ]
+    return with_account(_apply_ties(history, ties, noun), left_out=listed)
+
+
+def _is_covered(header: str, declared: Collection[str]) -> bool:
+    return any(header == name or header.startswith(f"{name}.") for name in declared)
+
+
+def _find_all_ties(
+    history: History,
+    columns: Mapping[str, Sequence[Any]],
+    lines: Sequence[int] | npt.NDArray[np.int64] | None,
+    named: Collection[str],
+) -> dict[str, list[Tie]]:
+    sampler, alignments = Sampler(history), _align(history, lines)
+    ties = {}
+    for header, cells in columns.items():
+        column = Column.of(cells)
+        samples = (sampler.take(column, column.codes[rows]) for rows in alignments)
+        ties[header] = [
+            tie for sample in samples for tie in _find_ties(header, sample) if tie.role not in named
+        ]
+    return ties
+
+
+def _align(history: History, lines: Sequence[int] | npt.NDArray[np.int64] | None) -> list[Any]:
+    """Return the first input row of each operation, and the last too if operations have several."""
+    if lines is None:
+        return [slice(None)]
+    numbers = np.asarray(lines, np.int64)
+    order = np.argsort(numbers, kind="stable")
+    first = order[np.searchsorted(numbers[order], history.line).clip(max=len(order) - 1)]
+    last = order[np.searchsorted(numbers[order], history.line, "right") - 1]
+    return [first] if (first == last).all() else [first, last]
+
+
+def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
+    if not sample.cells:
+        return
+    topic = guess_topic(header, sample)
+    if topic in (Topic.UNKNOWN, Topic.CONTEXT, Topic.MEASURE, Topic.TIME) and (
+        is_row_number(sample) or is_redundant(sample)
+    ):
+        yield from clocks.find_time(sample, topic)
+        yield from parameters.find_result(sample, topic)
+        return
+    for detect in _DETECTORS:
+        yield from detect(sample, topic)
+
+
+def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) -> History:
+    """Add the doubts, the readings that would clear them, and the suspects."""
+    omissions, suspects = [], list(history.suspects)
+    readings = history.other_readings or OtherReadings((), ())
+    aligned = [history, *(other for other in readings.histories if np.array_equal(other.line, history.line))]
+    for header, found in ties.items():
+        name = f"{noun} {shorten_input(header)}"
+        for tie in found:
+            cause = f"the unused {name}, which {tie.phrase}"
+            suspects += _build_suspects(history, tie, cause, _advise(header, tie, noun))
+        if not (hiding := [tie for tie in found if tie.may_hide]):
+            continue
+        omission = Omission(
+            name, 1, f"not used, but {hiding[0].phrase}", _advise(header, hiding[0], noun), True
+        )
+        omissions.append(omission)
+        clearing = [tie.cleared_by for tie in hiding if tie.cleared_by]
+        if len(clearing) == len(hiding):
+            others = (reading(other) for reading in clearing for other in aligned)
+            readings = OtherReadings((*readings.omissions, omission), (*readings.histories, *others))
+    history = replace(
+        history, suspects=tuple(suspects), other_readings=readings if readings.histories else None
+    )
+    return with_account(history, left_out=omissions)
+
+
+def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iterator[Suspect]:
+    if tie.affected is not None:
+        keys = frozenset(np.unique(history.key[tie.affected]).tolist()) if history.micro is None else None
+        yield Suspect(cause, remedy, keys)
+
+
+def _advise(header: str, tie: Tie, noun: str) -> str:
+    """Return how to use the column, and how to declare it harmless."""
+    if noun == "field":
+        return f"read it in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
+    if tie.role == "invoked":
+        use = f"name the times with {format_option('columns', 'invoked=...,returned=...')}"
+    elif tie.role in ("outcome", "result"):
+        use = f"use {format_option('columns', f'{tie.role}={header}')}"
+    else:
+        use = "read it in a mapping, which `dscheck verify --draft-mapping FILE` starts"
+    return f"{use}, or use {format_option('ignore', header)} if it does not matter"

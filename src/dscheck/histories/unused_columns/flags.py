@@ -1,0 +1,101 @@
+"""Columns that may say whether an operation succeeded, or whether a read found something."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from dscheck.histories.unused_columns.headers import Topic
+from dscheck.histories.unused_columns.sample import (
+    Row,
+    Sample,
+    collect_cells,
+    group_rows,
+    is_default,
+    parse_boolean,
+)
+from dscheck.histories.unused_columns.ties import (
+    CONCLUSIVE,
+    Tie,
+    empty_results,
+    fail_operations,
+    forget_outcomes,
+)
+
+_MAX_STATUSES: Final = 5
+_MANY_FAILURES: Final = 10
+
+
+def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a flag that is the same on all reads that returned a value, and differs on other operations."""
+    if topic.is_descriptive or not sample.is_boolean or len(sample.cells) != 2:
+        return
+    witnesses = select_successful_reads(sample)
+    successes = collect_cells(witnesses) - {""} or set(filter(parse_boolean, sample.cells))
+    if len(successes) != 1 or not successes & collect_cells(sample.writes):
+        return
+    failures = sample.cells - successes
+    flagged = [row for row in sample.filled if row.cell in failures]
+    if topic is Topic.PRESENCE and all(row.call.is_read for row in flagged):
+        return
+    rows = sample.mark(failures)
+    # if the history passes although this many operations would have failed, the flag means something else
+    is_common = not witnesses and len(flagged) >= max(_MANY_FAILURES, len(sample.rows) // 5)
+    yield Tie(
+        phrase="is a flag that may be the outcome",
+        role="outcome",
+        may_hide=not is_common,
+        cleared_by=partial(fail_operations, rows),
+        excused_by=partial(forget_outcomes, rows),
+    )
+
+
+def find_unread_writes(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a cell that marks writes whose values no read returns, while it returns those of other writes."""
+    seen = {(row.call.key, row.call.value) for row in sample.reads}
+    keys = {key for key, _ in seen}
+    writes = [
+        row for row in sample.gapless if not row.call.is_read and row.call.value and row.call.key in keys
+    ]
+    groups = group_rows(writes, lambda row: row.cell)
+    if not 1 < len(groups) <= _MAX_STATUSES:
+        return
+    counts = [sum((row.call.key, row.call.value) in seen for row in group) for group in groups]
+    unread = [row for group, count in zip(groups, counts, strict=True) if not count for row in group]
+    if (1 - sum(counts) / len(writes)) ** len(unread) < CONCLUSIVE:
+        functions = {row.call.function for row in unread}
+        rows = sample.mark(collect_cells(unread)) & sample.history.calls(*functions)
+        yield Tie(
+            phrase="marks writes that no read sees",
+            role="outcome",
+            cleared_by=partial(fail_operations, rows),
+            excused_by=partial(forget_outcomes, rows),
+        )
+
+
+def find_misses(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a flag that may mean "not found" on reads that have a result, such as Go's zero value."""
+    reads = [
+        row for row in sample.reads if row.cell and row.call.meaning and row.call.meaning.may_find_nothing
+    ]
+    if len(collect_cells(reads)) > 2 or topic.is_descriptive:
+        return
+    witnesses = collect_cells(select_successful_reads(sample))
+    is_about_reads = len(collect_cells(sample.writes)) <= 1
+    for group in group_rows(reads, lambda row: row.cell):
+        cell, results = group[0].cell, {row.call.value for row in group} - {""}
+        has_placeholders = cell not in witnesses and (len(sample.cells) > 1 or is_default(cell))
+        is_negative = parse_boolean(cell) is False or cell == "miss"
+        is_contrasted = len(results) == 1 and len(collect_cells(reads)) == 2
+        may_deny = is_negative and is_about_reads and (is_contrasted or topic is Topic.PRESENCE)
+        if results and (has_placeholders or may_deny):
+            rows = sample.mark({cell}) & sample.history.calls(*{row.call.function for row in group})
+            reading = partial(empty_results, rows)
+            yield Tie(phrase="may say that a read found nothing", cleared_by=reading, excused_by=reading)
+
+
+def select_successful_reads(sample: Sample) -> list[Row]:
+    """Return the reads that have a result, other than a placeholder that was never written."""
+    written = {row.call.value for row in sample.writes} - {""}
+    return [row for row in sample.reads if not is_default(row.call.value) or row.call.value in written]

@@ -1,0 +1,112 @@
+"""What a header suggests. It decides only where the data fit both a tied and a harmless column.
+
+A size that is logged for writes looks exactly like a time to live, and in five rows a random flag often
+looks like the outcome.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, auto
+from typing import Final
+
+from dscheck.histories.unused_columns.sample import Sample
+
+
+class Topic(Enum):
+    """What a column seems to be about."""
+
+    UNKNOWN = auto()
+    CONTEXT = auto()
+    """Where or how an operation ran, or how it was logged."""
+    MEASURE = auto()
+    """A size, a latency or a count of retries."""
+    TIME = auto()
+    VERSION = auto()
+    SCOPE = auto()
+    """A namespace of keys."""
+    PRESENCE = auto()
+    """Whether a read found something."""
+    PARAMETER = auto()
+
+    @property
+    def is_descriptive(self) -> bool:
+        return self in (Topic.CONTEXT, Topic.MEASURE, Topic.TIME)
+
+
+def _split(words: str) -> frozenset[str]:
+    return frozenset(words.split())
+
+
+_PARAMETERS: Final = _split(
+    "if expected expect prev previous old cond condition precondition nx xx ttl lease expire expires expiry"
+    " expiration exptime age delta affected applied"
+)
+_VERSIONS: Final = _split("version ver revision rev etag generation lsn zxid fence fencing modified")
+_SCOPES: Final = _split("tenant bucket namespace ns keyspace table db database collection topic queue org")
+_PRESENCE: Final = _split("found hit miss exists present")
+_TIMES: Final = _split(
+    "time timestamp ts t at date datetime asctime clock start started begin end ended finished logged"
+)
+_MEASURES: Final = _split(
+    "bytes byte size sz length len kb latency lat duration dur elapsed took rtt wait cpu mem memory"
+    " retry retries attempt attempts tries connect"
+)
+_CONTEXTS: Final = _split(
+    "level lvl levelname levelno severity log logger category caller file filename line lineno func module"
+    " class source src component service svc app application env environment build sdk api driver library"
+    " host hostname node server pod container instance machine replica peer upstream backend leader"
+    " coordinator cluster shard region zone az dc datacenter rack ip addr address port remote served"
+    " pid process thread tid goroutine worker client conn connection session user"
+    " trace traceid traceparent span spanid request req rid correlation uuid row rownum seq sequence"
+    " agent ua useragent http method verb url uri path route endpoint protocol proto scheme transport"
+    " index idx content encoding codec referer"
+)
+_FLAGS: Final = _split(
+    "sampled sample sampling traced tls ssl https secure encrypted compressed gzip debug canary cache cached"
+    " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
+)
+_TEXTS: Final = _split("msg message text note comment description detail details event template error err")
+_FILLERS: Final = _split("id ids name no num number count total in out sent received ms us ns s sec is by")
+"""Words that say nothing on their own."""
+
+_LEVELS: Final = _split("trace debug info information notice warn warning")
+_SELF_EXPLANATORY: Final = re.compile(
+    r"([0-9]{1,3}\.){3}[0-9]{1,3}(:[0-9]+)?"  # an address
+    r"|[\w/.-]+\.[a-z]{1,5}:[0-9]+"  # a caller, or a host and its port
+    r"|[a-z][\w.-]*/[0-9]+\.[0-9].*"  # a user agent or a protocol
+)
+
+
+def guess_topic(header: str, sample: Sample) -> Topic:
+    """Return what the header suggests, if the cells have the form of such a column."""
+    words = [word.lower() for word in re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", header)]
+    named = {word for word in words if word not in _FILLERS} or set(words)
+    if named & _PARAMETERS:
+        return Topic.PARAMETER
+    last = next((word for word in reversed(words) if word in named), "")
+    if sample.is_boolean and named & _FLAGS and last not in _PRESENCE - {"hit", "miss"}:
+        return Topic.CONTEXT
+    if last in _VERSIONS:
+        is_release = any("." in cell and ":" not in cell for cell in sample.cells)
+        return Topic.CONTEXT if is_release else Topic.VERSION
+    if last in _SCOPES:
+        return Topic.SCOPE
+    if last in _PRESENCE and "cache" not in named:
+        return Topic.PRESENCE
+    return _guess_description(named, last, sample)
+
+
+def _guess_description(named: set[str], last: str, sample: Sample) -> Topic:
+    has_digits = all(any(map(str.isdigit, cell)) for cell in sample.cells)
+    if has_digits and named & _MEASURES:
+        return Topic.MEASURE
+    if has_digits and named & _TIMES:
+        return Topic.TIME
+    if sample.is_boolean and not sample.numbers:
+        return Topic.UNKNOWN
+    if last in _CONTEXTS | _FLAGS or "cache" in named or (last in _TEXTS and not sample.numbers):
+        return Topic.CONTEXT
+    if sample.cells <= _LEVELS or all(map(_SELF_EXPLANATORY.fullmatch, sample.cells)):
+        return Topic.CONTEXT
+    return Topic.UNKNOWN

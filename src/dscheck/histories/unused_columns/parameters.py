@@ -1,0 +1,92 @@
+"""Columns that may be a further argument or result of some functions: a condition, an amount, a lifetime."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from dscheck.histories.unused_columns.flags import select_successful_reads
+from dscheck.histories.unused_columns.headers import Topic
+from dscheck.histories.unused_columns.sample import Row, Sample, collect_cells, group_rows, is_default
+from dscheck.histories.unused_columns.ties import SUGGESTIVE, Tie, format_functions, set_amounts
+from dscheck.histories.unused_columns.versions import is_revision
+from dscheck.histories.values import NIL
+from dscheck.specifications.functions import ArgumentKind
+
+
+def find_result(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a column that is filled for a function whose results are all missing."""
+    written = {row.call.value for row in sample.writes} - {""}
+    is_about_reads = all(is_default(row.cell) for row in sample.writes)
+    for rows in group_rows(sample.reads, lambda row: row.call.function):
+        cells, meaning = collect_cells(rows) - {""}, rows[0].call.meaning
+        if not cells or not meaning or not meaning.needs_result or any(row.call.value for row in rows):
+            continue
+        repeats_values = cells <= written and not sample.numbers
+        is_likely = not meaning.may_find_nothing or cells & written or is_about_reads
+        if repeats_values or (is_likely and not topic.is_descriptive and not all(map(is_default, cells))):
+            phrase = f"is filled for {format_functions(rows)}, which has no result"
+            yield Tie(phrase=phrase, role="result", affected=sample.history.calls(rows[0].call.function))
+
+
+def find_amount(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find numbers beside increments that have no argument, and would each count as 1."""
+    rows = [row for row in sample.filled if _lacks_amount(row) and row.cell != "1"]
+    if rows and sample.numbers:
+        history = sample.history
+        bare = history.calls(*{row.call.function for row in rows}) & (history.argument == NIL)
+        yield Tie(
+            phrase=f"has numbers for {format_functions(rows)}, which has no argument",
+            may_hide=False,
+            excused_by=partial(set_amounts, bare, sample.column, sample.codes),
+        )
+
+
+def find_parameter(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a column that only writes set, or only reads. Elsewhere it is empty or has a default."""
+    rows = [row for row in sample.filled if not is_default(row.cell)]
+    if topic.is_descriptive or not rows:
+        return
+    functions = {row.call.function for row in rows}
+    if any(row.call.is_read for row in rows):
+        # a word on reads, such as the replica that answered, neither restricts nor changes their results
+        is_word = sample.is_boolean or not any(any(map(str.isdigit, cell)) for cell in sample.cells)
+        if is_word or not sample.writes or not all(row.call.is_read for row in rows):
+            return
+    elif not _is_selective(sample, rows, functions):
+        return
+    # beside empty cells, 0 is a value like any other: "0 rows changed"
+    is_empty_elsewhere = all(row.call.function in functions for row in sample.filled)
+    unset = {""} if is_empty_elsewhere else set(filter(is_default, collect_cells(sample.rows)))
+    only_constrains = is_revision(sample, topic) and not any(map(_lacks_amount, rows))
+    yield Tie(
+        phrase=f"is {'filled' if is_empty_elsewhere else 'set'} only for {format_functions(rows)}",
+        affected=None if only_constrains else ~sample.mark(unset),
+    )
+
+
+def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a column that varies among the writes, but has one cell on all reads: an unusual default."""
+    witnesses = select_successful_reads(sample)
+    usual = collect_cells(witnesses)
+    if topic.is_descriptive or sample.is_boolean or len(usual) != 1 or all(map(is_default, usual)):
+        return
+    groups = group_rows(sample.writes, lambda row: row.call.function)
+    varied = [row for rows in groups if len(collect_cells(rows) - {""}) > 1 for row in rows]
+    share = sum(row.cell in usual for row in sample.rows) / len(sample.rows)
+    if varied and (share ** len(witnesses) < SUGGESTIVE or topic is Topic.PARAMETER):
+        affected = None if is_revision(sample, topic) else ~sample.mark(usual)
+        yield Tie(phrase=f"varies only for {format_functions(varied)}", affected=affected)
+
+
+def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> bool:
+    """Return whether some function never sets the column, or the only function often leaves it empty."""
+    others = [row for row in sample.rows if row.call.function not in functions]
+    if others:
+        return True
+    return len(functions) == 1 and len(rows) < len(sample.rows) and len(sample.filled) < len(sample.rows)
+
+
+def _lacks_amount(row: Row) -> bool:
+    meaning = row.call.meaning
+    return meaning is not None and meaning.argument is ArgumentKind.AMOUNT and not row.call.value

@@ -1,0 +1,215 @@
+"""A sample of the successful operations, each with its cell of one unused column.
+
+Ties are found in the sample, so their cost does not grow with the history.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
+from functools import cached_property
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.errors import DscheckError
+from dscheck.histories.history import OK, History
+from dscheck.histories.sources.column import Codes, Column, Mask
+from dscheck.histories.values import NIL
+from dscheck.specifications.functions import Function
+from dscheck.specifications.meanings import meanings
+
+_LEADING_ROWS: Final = 600
+_ROWS_OF_SOME_KEYS: Final = 600
+_RARE_ROWS: Final = 50
+"""So many rows are added for each function, and for the cells that the other rows lack."""
+_MAX_FUNCTIONS: Final = 20
+_MAX_TEXT: Final = 200
+
+_BLANK: Final = frozenset(
+    [
+        "nil",
+        "null",
+        "none",
+        "nan",
+        "na",
+        "n/a",
+        "<na>",
+        "<nil>",
+        "(nil)",
+        "<null>",
+        "(null)",
+        "\\n",
+        "undefined",
+        "-",
+        "[]",
+        "{}",
+    ]
+)
+_TRUE: Final = frozenset(["true", "t", "yes", "y", "1", "on"])
+_FALSE: Final = frozenset(["false", "f", "no", "n", "0", "off"])
+_DEFAULTS: Final = _FALSE | {"", "-1", "0s", "0ms"}
+_NUMBER: Final = re.compile(r"([+-]?[0-9]{1,30}(?:[.,][0-9]{1,30})?(?:e[+-]?[0-9]{1,2})?) ?(?:[nuµμm]?s)?")
+
+
+class Call(NamedTuple):
+    """A successful operation. Its process, key and value are normalised like cells."""
+
+    row: int
+    function: str
+    meaning: Function | None
+    is_read: bool
+    """Whether it reports on the state, as a get or a dequeue does. All others count as writes."""
+    process: str
+    key: str
+    value: str
+    """The result of a read, or the argument of a write."""
+
+
+class Row(NamedTuple):
+    call: Call
+    cell: str
+
+
+def normalise(cell: Any) -> str:
+    """Return a cell as short text in lower case, and "" for each spelling of null."""
+    if isinstance(cell, int) and cell.bit_length() > _MAX_TEXT:
+        return hex(cell)[:_MAX_TEXT]
+    text = str(cell).strip()[:_MAX_TEXT].lower().removesuffix(".0")
+    return "" if text in _BLANK else text
+
+
+def parse_boolean(cell: str) -> bool | None:
+    return True if cell in _TRUE else False if cell in _FALSE else None
+
+
+def parse_number(cell: str) -> float | None:
+    """Return the number in a cell, without any unit of time."""
+    if not (match := _NUMBER.fullmatch(cell)):
+        return None
+    return int(match[1]) if match[1].isdigit() else float(match[1].replace(",", "."))
+
+
+def is_default(cell: str) -> bool:
+    """Return whether a cell is what loggers write for a field that was not set."""
+    return cell in _DEFAULTS
+
+
+def group_rows(rows: Iterable[Row], by: Callable[[Row], Hashable]) -> list[list[Row]]:
+    groups = defaultdict(list)
+    for row in rows:
+        groups[by(row)].append(row)
+    return list(groups.values())
+
+
+def collect_cells(rows: Iterable[Row]) -> set[str]:
+    return {row.cell for row in rows}
+
+
+class Sampler:
+    """Chooses the operations of one history that are examined, and decodes each once for all columns."""
+
+    def __init__(self, history: History) -> None:
+        self.history = history
+        self._meanings = meanings(history.functions) if history.micro is None else {}
+        self._calls: dict[int, Call] = {}
+        self._successful = np.flatnonzero(history.outcome == OK)
+        self._leading = self._successful[:_LEADING_ROWS]
+        self._gapless = np.union1d(self._leading, self._select_rows_of_some_keys())
+        functions = history.function[self._successful]
+        of_each_function = (
+            self._successful[functions == function][:_RARE_ROWS]
+            for function in range(min(len(history.functions), _MAX_FUNCTIONS))
+        )
+        self._common = np.unique(np.concatenate([self._gapless, *of_each_function]))
+
+    def take(self, column: Column, codes: Codes) -> Sample:
+        """Sample a column, in which the history's operations have the cells with these codes."""
+        is_seen = np.zeros(len(column.distinct), np.bool_)
+        is_seen[codes[self._common]] = True
+        rare = self._successful[~is_seen[codes[self._successful]]][:_RARE_ROWS]
+        chosen = np.union1d(self._common, rare)
+        texts = {code: normalise(column.distinct[code]) for code in np.unique(codes[chosen]).tolist()}
+        pairs = zip(chosen.tolist(), codes[chosen].tolist(), strict=True)
+        rows = {row: Row(self._decode(row), texts[code]) for row, code in pairs}
+        gapless = [rows[row] for row in self._gapless.tolist()]
+        return Sample(self.history, column, codes, texts, list(rows.values()), gapless)
+
+    def _select_rows_of_some_keys(self) -> npt.NDArray[np.intp]:
+        """Return the first operations on a few keys, since the leading rows may each have another key."""
+        keys = self.history.key[self._successful]
+        rows = self._successful
+        for count in (1, 10, 100):
+            rows = self._successful[np.isin(keys, keys[:count])]
+            if len(rows) >= min(_ROWS_OF_SOME_KEYS, len(keys)):
+                break
+        return rows[:_ROWS_OF_SOME_KEYS]
+
+    def _decode(self, row: int) -> Call:
+        if row not in self._calls:
+            history = self.history
+            function = history.functions[history.function[row]]
+            meaning = self._meanings.get(function)
+            if meaning is None:
+                is_read = history.argument[row] == NIL and history.result[row] != NIL
+            else:
+                is_read = meaning.is_read_only or meaning.needs_result
+            value = history.result[row] if is_read else history.argument[row]
+            texts = map(self._format, (history.process[row], history.key[row], value))
+            self._calls[row] = Call(row, function, meaning, bool(is_read), *texts)
+        return self._calls[row]
+
+    def _format(self, code: int) -> str:
+        try:
+            return normalise(self.history.values.value(int(code)))
+        except DscheckError:  # the check reports such a value
+            return f"#{code}"
+
+
+class Sample:
+    """Some successful operations of a history, in its order, with their cells of one column."""
+
+    def __init__(
+        self,
+        history: History,
+        column: Column,
+        codes: Codes,
+        texts: dict[int, str],
+        rows: Sequence[Row],
+        gapless: Sequence[Row],
+    ) -> None:
+        self.history, self.column = history, column
+        self.codes = codes
+        """For each operation of the whole history, the index of its cell in `column.distinct`."""
+        self._texts = texts
+        self.rows = rows
+        self.gapless = gapless
+        """The rows before which no successful operation on the same key is missing."""
+        self.leading = gapless[:_LEADING_ROWS]
+        """The rows before which no successful operation is missing."""
+        self.filled = [row for row in rows if row.cell]
+        self.cells = collect_cells(self.filled)
+        self.reads = [row for row in rows if row.call.is_read]
+        self.writes = [row for row in rows if not row.call.is_read]
+
+    @cached_property
+    def numbers(self) -> dict[str, float]:
+        """The number in each cell; empty unless all cells are numbers."""
+        numbers = {}
+        for cell in self.cells:
+            if (number := parse_number(cell)) is None:
+                return {}
+            numbers[cell] = number
+        return numbers
+
+    @cached_property
+    def is_boolean(self) -> bool:
+        return all(parse_boolean(cell) is not None for cell in self.cells)
+
+    def mark(self, cells: Collection[str]) -> Mask:
+        """Return a mask of all operations of the history that have one of these cells of the sample."""
+        is_chosen = np.zeros(len(self.column.distinct), np.bool_)
+        is_chosen[[code for code, text in self._texts.items() if text in cells]] = True
+        return is_chosen[self.codes]

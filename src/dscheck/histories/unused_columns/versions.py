@@ -1,0 +1,170 @@
+"""Columns that follow the values or the keys: versions, previous values, and further parts of the key."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from functools import partial
+from itertools import pairwise
+from typing import Final
+
+import numpy as np
+
+from dscheck.histories.unused_columns.clocks import has_dates, has_epoch_times
+from dscheck.histories.unused_columns.headers import Topic
+from dscheck.histories.unused_columns.sample import Row, Sample, collect_cells, group_rows, is_default
+from dscheck.histories.unused_columns.ties import CONCLUSIVE, SUGGESTIVE, Tie, estimate_chance, split_keys
+from dscheck.specifications.functions import ArgumentKind
+
+_MOST: Final = 0.75
+"""A pattern may have exceptions: concurrent operations, and the very bugs that the column would show."""
+_NEARLY_ALL: Final = 0.9
+_SEVERAL: Final = 4
+_MANY: Final = 20
+_WINDOW: Final = 4
+"""A previous value is looked for among this many writes to each side."""
+
+
+def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find cells that change with each write, and that reads repeat."""
+    if sample.is_boolean or topic is Topic.MEASURE:
+        return
+    if topic is Topic.VERSION and _varies_within_a_key(sample):
+        yield Tie(phrase="changes between the operations on a key, like a version")
+    elif _is_followed_by_reads(sample) and (not topic.is_descriptive or _count_rises(sample) >= _MANY):
+        yield Tie(phrase="changes with each write and is repeated by reads, like a version")
+
+
+def is_revision(sample: Sample, topic: Topic) -> bool:
+    """Return whether the column only numbers the writes. It then adds constraints, but lifts none."""
+    if topic is not Topic.UNKNOWN:
+        return topic is Topic.VERSION
+    if _is_followed_by_reads(sample):
+        return len(_pair_writes(sample)) >= _SEVERAL or _count_rises(sample) > 1
+    may_be_deadline = has_epoch_times(sample) or has_dates(sample)
+    return _count_rises(sample) >= _SEVERAL and not may_be_deadline
+
+
+def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a column that may divide each key into several objects, such as a tenant."""
+    if topic.is_descriptive or sample.history.micro is not None or not _varies_within_a_key(sample):
+        return
+    is_scope = topic is Topic.SCOPE
+    groups = group_rows(sample.filled, lambda row: row.call.function)
+    is_everywhere = len(groups) == len({row.call.function for row in sample.rows})
+    follows_function = all(len(collect_cells(rows)) == 1 for rows in groups)
+    is_shared = len(sample.cells) <= max(2, _MOST * len(sample.filled))
+    if not is_scope and (
+        follows_function or not is_everywhere or not is_shared or is_revision(sample, topic)
+    ):
+        return
+    reading = partial(split_keys, sample.column, sample.codes)
+    yield Tie(
+        phrase="may be a part of the key",
+        role="key",
+        may_hide=is_scope or _reads_stay_within_cells(sample),
+        cleared_by=reading,
+        excused_by=reading,
+    )
+
+
+def find_repeated_values(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find writes whose cells are the values of their neighbours, as in a compare-and-set."""
+    trials = []
+    invoked, returned = sample.history.invoked, sample.history.returned
+    for writes in group_rows(
+        (row for row in sample.gapless if not row.call.is_read), lambda row: row.call.key
+    ):
+        for index, row in enumerate(writes):
+            if index and not is_default(row.cell):
+                later = writes[index + 1 : index + _WINDOW]
+                concurrent = [other for other in later if invoked[other.call.row] < returned[row.call.row]]
+                neighbours = writes[max(0, index - _WINDOW) : index] + concurrent
+                trials.append((row.cell, {other.call.value for other in neighbours}))
+    if topic is Topic.PARAMETER:
+        limit = 1.0
+    else:
+        limit = CONCLUSIVE if topic.is_descriptive else SUGGESTIVE if sample.numbers else 1.0
+    if _estimate_coincidence(trials, sample) < limit:
+        phrase = "repeats the values of other writes"
+        yield Tie(phrase=phrase, affected=None if is_revision(sample, topic) else ~sample.mark({""}))
+
+
+def find_repeated_keys(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find cells that name another key, like the target of a rename."""
+    keys = {row.call.key for row in sample.rows}
+    rows = [row for row in sample.filled if row.cell != row.call.key]
+    if topic.is_descriptive or sample.numbers or sample.is_boolean or not rows:
+        return
+    if sum(row.cell in keys for row in rows) >= _MOST * len(rows):
+        yield Tie(phrase="names other keys", affected=np.ones(len(sample.history), np.bool_))
+
+
+def _varies_within_a_key(sample: Sample) -> bool:
+    pairs = {(row.call.key, row.cell) for row in sample.filled}
+    return len(pairs) > len({key for key, _ in pairs})
+
+
+def _is_follower(row: Row) -> bool:
+    """Return whether the operation would repeat a version: it is a read, or the release of a lock."""
+    meaning = row.call.meaning
+    return row.call.is_read or (meaning is not None and meaning.argument is ArgumentKind.TOKEN)
+
+
+def _pair_writes(sample: Sample) -> list[tuple[Row, Row]]:
+    """Return the consecutive writes of each key. Those that keep the value may also keep the version."""
+    writes = (row for row in sample.gapless if row.cell and not _is_follower(row))
+    pairs = [pair for rows in group_rows(writes, lambda row: row.call.key) for pair in pairwise(rows)]
+    return [(one, other) for one, other in pairs if one.call.value != other.call.value] or pairs
+
+
+def _count_rises(sample: Sample) -> int:
+    """Count the rises from one write of a key to a later one; 0 unless the cell nearly always rises."""
+    numbers, history = sample.numbers, sample.history
+    if not numbers:
+        return 0
+    steps = [
+        numbers[one.cell] < numbers[other.cell]
+        for one, other in _pair_writes(sample)
+        if history.returned[one.call.row] < history.invoked[other.call.row]
+    ]
+    return sum(steps) if sum(steps) >= _NEARLY_ALL * len(steps) else 0
+
+
+def _is_followed_by_reads(sample: Sample) -> bool:
+    pairs = _pair_writes(sample)
+    changes = sum(one.cell != other.cell for one, other in pairs)
+    if not changes or changes < (_NEARLY_ALL if len(pairs) > _MANY else _MOST) * len(pairs):
+        return False
+    return _are_repeated(sample.gapless, by_key=True) or _are_repeated(sample.leading, by_key=False)
+
+
+def _are_repeated(rows: Sequence[Row], *, by_key: bool) -> bool:
+    """Return whether most reads have the cell of a write of their key, or else of exactly one write."""
+    written = Counter((row.call.key if by_key else "", row.cell) for row in rows if not _is_follower(row))
+    if not by_key and len(written) < _NEARLY_ALL * written.total():
+        return False
+    reads = [row for row in rows if _is_follower(row) and not is_default(row.cell)]
+    reads = [row for row in reads if row.call.value] or reads
+    hits = sum((row.call.key if by_key else "", row.cell) in written for row in reads)
+    return hits > 0 and hits >= (_MOST if len(reads) > _SEVERAL else 0.5) * len(reads)
+
+
+def _reads_stay_within_cells(sample: Sample) -> bool:
+    """Return whether reads return what was written under the same cell, more often than by coincidence."""
+    writers = defaultdict(set)
+    for row in sample.writes:
+        writers[row.call.key, row.call.value].add(row.cell)
+    reads = (row for row in sample.reads if row.call.value and (row.call.key, row.call.value) in writers)
+    trials = [(row.cell, writers[row.call.key, row.call.value]) for row in reads]
+    return _estimate_coincidence(trials, sample) < SUGGESTIVE
+
+
+def _estimate_coincidence(trials: Sequence[tuple[str, Collection[str]]], sample: Sample) -> float:
+    """Return how likely shuffled cells would be among their candidates as often; 1 unless most are."""
+    hits = sum(cell in candidates for cell, candidates in trials)
+    if not hits or hits < _MOST * len(trials):
+        return 1.0
+    counts = Counter(row.cell for row in sample.rows)
+    expected = sum(counts[cell] for _, candidates in trials for cell in candidates if cell) / len(sample.rows)
+    return estimate_chance(hits, expected, len(trials))
