@@ -14,7 +14,7 @@ import pytest
 from consistency.test_out_of_core import make_interval, verify_partitioned, write_file
 from dscheck import Recorder, Verification, verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.interpretation import EXCUSED
+from dscheck.consistency.excuses import EXCUSED
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from histories.test_watched_options import ABSENT, Cell, Directory, Entries, Store, record_error
 from sampling import scale_count

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -14,9 +15,9 @@ from click.shell_completion import CompletionItem
 from dscheck.cli.console import show
 from dscheck.cli.help_sections import SectionedCommand, option, stack
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options import allow_vacuous, cluster_option, parse_seconds, parse_size
+from dscheck.cli.options import allow_vacuous, cluster_option, parse_seconds, parse_size, strict_option
 from dscheck.cli.outputs import HTML, JSON, VERIFICATION_JUNIT, Output, Outputs
-from dscheck.cli.reading import options_as_flags, read_history, reading_options, show_warnings
+from dscheck.cli.reading import options_as_flags, reading_options, show_warnings
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.resources import default_memory_to_check
@@ -24,12 +25,11 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.databases import DATABASES, list_names
 from dscheck.consistency.datatypes import TRANSACTIONS
-from dscheck.consistency.level_result import describe_abort
 from dscheck.consistency.levels import NAMES, resolve
 from dscheck.consistency.out_of_core.plan import LEVEL
-from dscheck.consistency.out_of_core.verify import verify_out_of_core
-from dscheck.consistency.verification import Verification, build_unread
-from dscheck.consistency.verify import verify as verify_history
+from dscheck.consistency.request import Request
+from dscheck.consistency.verification import Verification
+from dscheck.consistency.verify import run
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 _check: Final = partial(option, "Checks")
@@ -89,6 +89,7 @@ _CHECK_OPTIONS = (
 @click.argument("paths", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
 @stack(*_CHECK_OPTIONS)
 @allow_vacuous("Checks")
+@strict_option("Checks")
 @reading_options
 @_limit(
     "--time",
@@ -126,44 +127,31 @@ def verify(
     code = [Path(f"{model.partition('.py')[0]}.py")] if model and ".py" in model else []
     output_files = _outputs.pop_files(options, inputs=[*paths, *code])
     _check_names(model, consistency)
-    budget = Budget(Limits(seconds=time, memory=memory or default_memory_to_check()))
-    request = {"model": model, "consistency": consistency, "memory": memory}
-    request["allow_vacuous"] = options.pop("allow_vacuous")
-    if is_in_memory := disk is None and cluster is None:
-        result = _verify_in_memory(paths, budget, request, options)
-    else:
-        result = _verify_partitioned(paths, budget, {**request, "disk": disk, "cluster": cluster}, options)
+    request = Request(
+        model=model,
+        consistency=consistency,
+        time=time,
+        memory=memory,
+        disk=disk,
+        cluster=cluster,
+        allow_vacuous=options.pop("allow_vacuous"),
+        strict=options.pop("strict"),
+        reader_options={name: value for name, value in options.items() if value is not None},
+    )
+    if not request.is_partitioned:  # the command enforces the default even for a small file
+        request = replace(request, memory=memory or default_memory_to_check())
+    budget = Budget(Limits(seconds=time))
+    with located_errors(), options_as_flags("--format"):
+        result = run(paths, request, on_read=show_warnings)
     try:
         with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
             show(result.lines(), err=_outputs.uses_stdout(output_files))
             _outputs.write(result, output_files)
     except LimitReached as reached:
         click.echo(f"{reached} before the report was complete", err=True)
-    if is_in_memory and _may_succeed_out_of_core(result):
+    if not request.is_partitioned and _may_succeed_out_of_core(result):
         click.echo("use --disk DIR to check linearizability in partitions that fit in memory", err=True)
     ctx.exit(result.exit_code)
-
-
-def _verify_in_memory(
-    paths: Sequence[Path], budget: Budget, request: dict[str, Any], options: dict[str, Any]
-) -> Verification:
-    try:
-        with enforce_limits(budget.seconds_left, budget.memory):
-            history = read_history(paths, **options)
-    except (LimitReached, MemoryError) as reached:
-        return build_unread(paths, describe_abort(reached), request["consistency"])
-    with located_errors():
-        return verify_history(history, time=budget.seconds_left, **request)
-
-
-def _verify_partitioned(
-    paths: Sequence[Path], budget: Budget, request: dict[str, Any], options: dict[str, Any]
-) -> Verification:
-    reader_options = {name: value for name, value in options.items() if value is not None}
-    with located_errors(), options_as_flags("--format"):
-        result = verify_out_of_core(paths, time=budget.seconds_left, **request, **reader_options)
-    show_warnings(result.history)
-    return result
 
 
 def _may_succeed_out_of_core(result: Verification) -> bool:

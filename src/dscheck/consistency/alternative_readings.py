@@ -2,33 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Container, Iterable
 from dataclasses import replace
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.excuses import Check
+from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
-from dscheck.histories.history import History
 
 
 def clear_doubts(
-    account: Account,
-    history: History,
-    results: list[LevelResult],
-    check: Callable[[History], Iterable[LevelResult]],
+    account: Account, state: Interpretation, results: list[LevelResult], check: Check
 ) -> tuple[Account, list[LevelResult]]:
-    """Clear the doubts about ambiguous input, if each level that holds also holds under every other reading.
-
-    Args:
-        check: checks another history at the same levels.
-    """
-    readings = history.other_readings
+    """Clear the doubts about ambiguous input, if each level that holds does so under every other reading."""
+    readings, hints = state.recorded.other_readings, state.recorded.hints
     holding = {result.level for result in results if result.verdict is Verdict.HOLDS}
     if readings is None or not holding:
         return account, results
     try:
-        others = (replace(other, hints=history.hints) for other in readings.histories)
+        others = (state.decisions.apply_to(replace(other, hints=hints)) for other in readings.histories)
         if not all(holding <= _select_holding_levels(check(other)) for other in others):
             return account, results
     except DscheckError:  # that reading does not fit the data type

@@ -19,8 +19,8 @@ import numpy as np
 from dscheck.common.aliases import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.excuses import EXCUSED
 from dscheck.consistency.function_names import restore_queue_methods
-from dscheck.consistency.interpretation import EXCUSED
 from dscheck.consistency.vacuity import build_call
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import FAIL, History

@@ -12,11 +12,9 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.consistency.acknowledgements import normalise_results, warn_of_untaken_element
 from dscheck.consistency.deliveries.records import has_transactions
-from dscheck.consistency.implicit_keys import infer_keys
 from dscheck.consistency.initial_values import apply_initial_value
-from dscheck.consistency.locks import has_tokens, warn_of_foreign_release
+from dscheck.consistency.locks import has_tokens
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
@@ -192,18 +190,6 @@ def _list_result_types(history: History, function: str) -> Iterator[type]:
     compound_indices = codes[(codes >= COMPOUND) & (codes < ATOM)] - COMPOUND
     yield from (compounds[history.values.kinds[index]] for index in compound_indices)
     yield from (type(history.values.atoms[index]) for index in codes[codes >= ATOM] - ATOM)
-
-
-def normalise(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
-    """Return the history in the form that all checkers of this data type expect, and any warnings."""
-    history, key_warnings = infer_keys(history, specification)
-    history, initial_warnings = apply_initial_value(history, specification)
-    history, result_warnings = normalise_results(history, specification)
-    advice = (
-        *warn_of_untaken_element(history, specification),
-        *warn_of_foreign_release(history, specification),
-    )
-    return history, (*key_warnings, *initial_warnings, *result_warnings, *advice)
 
 
 def build_specification(history: History, name: str | None = None) -> Specification:

@@ -21,7 +21,8 @@ from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
 
 Rows = npt.NDArray[np.bool_]
-Check = Callable[[History], Iterable[LevelResult]]
+Check = Callable[[Rows], Iterable[LevelResult]]
+"""Checks the history as if these operations had failed."""
 
 _WRITES: Final = (
     *("write", "cas", "put", "append", "add", "inc", "dec", "add_and_get", "get_and_add", "zadd", "zincrby"),
@@ -107,7 +108,7 @@ def build_account(
     """Return the history's own account, with its counts by outcome and any reason why it tests nothing.
 
     Args:
-        check: runs the checker on a changed history; without it, a write that timed out never counts.
+        check: without it, a write that timed out never counts.
         left_out: the operations that the checker lists as left out; they are not counted here.
     """
     parts = count_outcomes(history, left_out)
@@ -270,8 +271,7 @@ def _were_observed(history: History, writes: Rows, check: Check) -> bool:
     unknown = writes & (history.outcome == INFO)
     if not unknown.any():
         return False
-    without = replace(history, outcome=np.where(unknown, np.uint8(FAIL), history.outcome))
-    return any(result.verdict is Verdict.VIOLATED for result in check(without))
+    return any(result.verdict is Verdict.VIOLATED for result in check(unknown))
 
 
 class _Accesses(NamedTuple):

@@ -18,6 +18,7 @@ from dscheck.consistency import terminal
 from dscheck.consistency.level_result import LevelResult, mark_unchecked, merge_accounts, undecided_if_holds
 from dscheck.consistency.levels import list_implied, resolve
 from dscheck.consistency.vacuity import build_account
+from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
 from dscheck.histories.files import describe_progress
 from dscheck.histories.history import History
@@ -75,7 +76,8 @@ class Verification(Outcome):
         if not self.account.exercised and not self.abort_reason:
             derived = build_account(self.history, self.datatype) + self.account
             object.__setattr__(self, "account", derived)
-        object.__setattr__(self, "account", merge_accounts(self.account, self.level_results))
+        warnings = Account(warnings=(*list_other_warnings(self.history), *self.warnings))
+        object.__setattr__(self, "account", merge_accounts(self.account, self.level_results) + warnings)
         if self.account.verdict(complete=True) is not Verdict.HOLDS:
             downgraded = tuple(
                 undecided_if_holds(result, self.account.obstacle) for result in self.level_results

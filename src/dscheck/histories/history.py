@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, Final, NamedTuple
 
@@ -119,6 +120,11 @@ class Suspect:
     remedy: str
     keys: frozenset[int] | None = None
     """The codes of the keys, also of those inside transactions; None for all keys."""
+    reading: Callable[[], History] | None = None
+    """Builds the history as it would be with the suspected meaning, from the same `values`.
+
+    If it is given, it replaces `keys`: a violation stands only if that history has one too.
+    """
 
 
 @dataclass(frozen=True, slots=True)

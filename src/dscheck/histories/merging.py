@@ -65,7 +65,9 @@ def _recode_suspects(history: History, merged: History) -> Iterator[Suspect]:
     """Yield the history's suspects, with the codes that their keys have in the merged history."""
     for suspect in history.suspects:
         keys = frozenset(merged.values.code(history.values.value(key)) for key in suspect.keys or ())
-        yield suspect if suspect.keys is None else replace(suspect, keys=keys)
+        yield Suspect(
+            suspect.cause, suspect.remedy, None if suspect.keys is None or suspect.reading else keys
+        )
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:

@@ -13,7 +13,7 @@ import numpy.typing as npt
 
 from dscheck._engine import Partitioner, cut_records, restore_records
 from dscheck.histories.columns import Columns, as_history_errors, build_history, create_reader, extract_notes
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
 from dscheck.histories.files import CHUNK_BYTES
 from dscheck.histories.formats.draining import expand_drains
@@ -104,11 +104,14 @@ class PartitionedHistory:
     def __init__(
         self, source: Source | Sequence[Source], folder: Path, format: str | None = None, **options: Any
     ) -> None:
+        if options.get("mapping") is not None:
+            fix = "run `dscheck convert FILE run.jsonl --mapping ...` and check run.jsonl, or omit {disk=}"
+            raise WrongOption("a mapping cannot be applied out of core", fix=fix)
         self._file_prefixes = (str(folder / f"bucket-{number}") for number in count())
         with (
             size_limits(options.pop("max_line", None), options.pop("max_size", None)),
             use_vocabulary(
-                *(options.pop(name, None) for name in ("functions", "outcomes", "decimal"))
+                *(options.pop(name, None) for name in ("functions", "outcomes", "decimal", "ignore"))
             ) as vocabulary,
             open_streaming(source, folder / "beginning", format, options) as (read_with, self._chunks),
         ):

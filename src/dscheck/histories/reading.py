@@ -262,7 +262,9 @@ def streaming_format(path: Path, format: str | None, options: dict[str, Any]) ->
     """Return the module of a file's format. Raises HistoryError if the format does not support streaming."""
     module = _select_format(path, format, options)
     if "parse" not in inspect.signature(module.read).parameters:
-        fix = "convert it to jsonl or a Jepsen format, or omit {disk=}"
+        fix = (
+            "run `dscheck convert FILE run.jsonl` with the same input options and check that, or omit {disk=}"
+        )
         raise HistoryError(f"the format {module.NAME} cannot be checked out of core", file=path, fix=fix)
     return module
 

@@ -40,8 +40,6 @@ from dscheck.histories.values import LIST
 
 _DEFAULT_SEARCH_SECONDS: Final = 60.0
 """Time for each level if some reads have several possible writers and no time limit is set."""
-DATATYPES = ("list-append", "rw-register", "mixed-objects", "set", "bank")
-"""The supported data types."""
 
 
 def check(

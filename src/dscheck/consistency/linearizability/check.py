@@ -28,7 +28,8 @@ from dscheck.consistency.counter_results import (
     may_be_revisions,
     treat_as_previous_values,
 )
-from dscheck.consistency.datatypes import build_specification, normalise
+from dscheck.consistency.datatypes import build_specification
+from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
 from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
 from dscheck.consistency.linearizability import positions, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
@@ -68,9 +69,15 @@ def check(
     Raises DscheckError if no data type is detected, if the specification lacks a function or raises, or if
     the history does not record the order that the level needs.
     """
-    limits = limits or Limits()
     is_guessed = specification is None and "datatype" not in history.hints
-    specification = specification or build_specification(history)
+    state = interpret_as(history, specification or build_specification(history), is_guessed=is_guessed)
+    return check_interpreted(state, level, limits or Limits())
+
+
+def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list[LevelResult]:
+    """As `check`, for a history that is interpreted already."""
+    history, warnings = state.history, state.warnings
+    specification = state.decisions.specification or build_specification(history)
     if limits.memory is not None and limits.memory < 0:
         raise DscheckError(f"the memory limit must not be negative, but is {limits.memory} bytes")
     if level not in LEVELS:
@@ -78,18 +85,16 @@ def check(
     if "txn" in specification.functions:
         history = convert_to_operations(history)
     positions.validate_positions(history)
-    recorded = history
-    history, warnings = normalise(history, specification)
     budget = Budget(limits)
     result = _run_checker(history, specification, level, limits)
     if result.verdict is Verdict.VIOLATED:
         result, reading_warnings = _recheck_other_readings(result, history, specification, budget)
         warnings += reading_warnings
         witness_rows = [anomaly.witness.operations for anomaly in result.anomalies]
-        if is_guessed and any(
+        if state.decisions.is_guessed and any(
             suggest_reentrant_lock(history, specification.name, rows) for rows in witness_rows
         ):
-            result = _recheck_as_reentrant(result, recorded, budget)
+            result = _recheck_as_reentrant(result, state.recorded, budget)
     result = replace(result, warnings=(*warnings, *result.warnings))
     return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.hints.get("partial") else result]
 
@@ -117,7 +122,7 @@ def _recheck_other_readings(
 def _recheck_as_reentrant(result: LevelResult, history: History, budget: Budget) -> LevelResult:
     """Downgrade the violation of a detected lock type to undecided if a reentrant lock explains it."""
     lock = ReentrantLock()
-    other = _run_checker(normalise(history, lock)[0], lock, result.level, budget.remaining())
+    other = _run_checker(interpret_as(history, lock).history, lock, result.level, budget.remaining())
     if other.verdict is Verdict.VIOLATED:
         return result
     option = format_option("model", "reentrant-lock")

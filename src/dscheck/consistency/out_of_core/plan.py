@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Guess
 from dscheck.common.formatting import join_with_and
 from dscheck.consistency import datatypes
 from dscheck.consistency.acknowledgements import OtherPartitionResults
-from dscheck.consistency.function_names import rename_functions
-from dscheck.consistency.interpretation import Interpretation, interpret, is_own, leave_out_extras
+from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
 from dscheck.consistency.replication import availability
-from dscheck.consistency.workloads import choose_levels
+from dscheck.consistency.request import Request
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.maelstrom import UNDETECTED
 from dscheck.histories.history import OK, History
@@ -24,7 +22,7 @@ from dscheck.histories.options import Effect, classify_options
 from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
 from dscheck.histories.values import NIL
 from dscheck.histories.watched_calls import KEY, with_watched
-from dscheck.specifications.catalogue import by_name
+from dscheck.specifications.catalogue import by_name, is_own
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.specification import Specification
 
@@ -44,65 +42,41 @@ class PartitionPlan:
     """How each partition of one history is checked."""
 
     metadata: PartitionMetadata
+    decisions: Decisions
     specification: Specification
-    names: Mapping[str, str]
-    """The data type's name for each recorded function, in the order of their numbers."""
     has_ties: bool
     may_cut: bool
     """Whether a key may be cut at a write. An option such as `ttl` can act across the cut."""
-    workload: tuple[Guess, ...]
-    """The guesses that chose the levels; empty without a known workload."""
-    requires_availability: bool
-    """Whether the workload also has the level `available`. The sample has shown that it holds."""
     may_have_workload: bool
     """Whether a partition may still show that the workload is one with other levels."""
 
     @classmethod
-    def from_sample(
-        cls, partitioned: PartitionedHistory, model: str | Specification | None, *, has_levels: bool
-    ) -> PartitionPlan:
-        """Derive the plan from the sample, as `verify` does from a whole history.
-
-        Args:
-            has_levels: whether the user has requested the levels.
-
-        Raises:
-            DscheckError: the history cannot be checked in partitions.
-        """
-        is_named = model is not None or "datatype" in partitioned.sample.hints
-        if isinstance(model, str) and ".py" in model:
-            model = by_name(model)
-        recorded, sample = (read(partitioned.sample, model).history for read in (leave_out_extras, interpret))
-        uses_default = not has_levels and model in (None, sample.hints.get("datatype"))
-        levels, workload = choose_levels(sample) if uses_default else ((), ())
-        _check_levels(sample, levels)
-        if not isinstance(model, Specification):
-            model = datatypes.build_specification(sample, model)
-        normalised, _ = datatypes.normalise(sample, model)
-        if obstacle := _find_obstacle(sample, normalised, model, is_named=is_named):
+    def from_sample(cls, partitioned: PartitionedHistory, request: Request) -> PartitionPlan:
+        """Interpret the sample. Raises DscheckError if the history cannot be checked in partitions."""
+        if isinstance(request.model, str) and ".py" in request.model:
+            request = replace(request, model=by_name(request.model))
+        state = interpret(partitioned.sample, request)
+        sample, calls = state.history, partitioned.watched.calls
+        if not request.consistency:
+            _check_levels(sample, state.decisions.levels)
+        model = state.decisions.specification or datatypes.build_specification(sample)
+        if obstacle := _find_obstacle(state, model):
             raise refuse(sample, *obstacle)
-        calls = partitioned.watched.calls
         if is_own(model) and (sample.key == NIL).any() and any(KEY in call.arguments for call in calls):
             raise refuse(sample, ALL_ARGUMENTS, IN_MEMORY_ADVICE)
-        if any(Effect.SPREADS in classify_options(call).values() for call in calls):
+        effects = {effect for call in calls for effect in classify_options(call).values()}
+        if Effect.SPREADS in effects:
             raise refuse(sample, "an option may change other keys", IN_MEMORY_ADVICE)
-        names = {name: name for name in partitioned.sample.functions}
-        for old, new in zip(recorded.function, sample.function, strict=True):
-            names[recorded.functions[old]] = sample.functions[new]
         other_results = OtherPartitionResults(
-            {name: _list_results(normalised, name) for name in normalised.functions}
+            {name: _list_results(sample, name) for name in sample.functions}
         )
         return cls(
-            replace(partitioned.metadata, hints={**sample.hints, "elsewhere": other_results}),
+            replace(partitioned.metadata, hints={**state.recorded.hints, "elsewhere": other_results}),
+            state.decisions,
             model,
-            names,
             partitioned.has_ties,
-            may_cut=not is_own(model)
-            and not any(call.extras for call in calls)
-            and all(effect is Effect.NONE for call in calls for effect in classify_options(call).values()),
-            workload=workload,
-            requires_availability=availability.LEVEL in levels,
-            may_have_workload=not has_levels and sample.hints.get(UNDETECTED) is True,
+            may_cut=not is_own(model) and not any(call.extras for call in calls) and effects <= {Effect.NONE},
+            may_have_workload=not request.consistency and sample.hints.get(UNDETECTED) is True,
         )
 
     def restore(self, partition: Partition) -> tuple[History, npt.NDArray[np.int64]]:
@@ -110,17 +84,12 @@ class PartitionPlan:
         history, back_to_back = self.metadata.restore(partition.records)
         return with_watched(history, partition.watched), history.line[back_to_back]
 
-    def interpret(self, recorded: History) -> Interpretation:
-        """Bring a partition into the form that the data type takes."""
-        history, excuses = leave_out_extras(recorded, self.specification)
-        return Interpretation(rename_functions(history, self.names), excuses)
-
     def list_cut_functions(self) -> tuple[list[int], list[int]]:
         """Return the numbers of the blind and of the pure functions, which determine where a key can be cut.
 
         Both are empty for a user's specification, whose declarations no single partition could verify.
         """
-        names = [*self.names.values()] if self.may_cut else []
+        names = [*(self.decisions.names or {}).values()] if self.may_cut else []
         blind = [number for number, name in enumerate(names) if name in self.specification.blind]
         return blind, [number for number, name in enumerate(names) if name in self.specification.pure]
 
@@ -139,10 +108,9 @@ def _check_levels(sample: History, levels: Sequence[str]) -> None:
         raise refuse(sample, f"its workload must be {join_with_and(levels)}", WORKLOAD_ADVICE)
 
 
-def _find_obstacle(
-    sample: History, normalised: History, specification: Specification, *, is_named: bool
-) -> tuple[str, str] | None:
+def _find_obstacle(state: Interpretation, specification: Specification) -> tuple[str, str] | None:
     """Return why partitioning could change the verdict, and the remedy; None if it cannot."""
+    sample, normalised = state.recorded, state.history
     name, initial = "" if is_own(specification) else specification.name, normalised.hints.get("initial")
     if not sample.ordered_in_time:
         return "it does not record real time, without which keys are not independent", IN_MEMORY_ADVICE
@@ -152,7 +120,7 @@ def _find_obstacle(
         return "its objects are named by arguments", f"record them as `key`, or {IN_MEMORY_ADVICE}"
     if isinstance(initial, dict) and initial and name != "sorted-set":
         return "`initial` may be a map with one value per key", "record writes of it as the first operations"
-    if name in ("mutex", "lock") and not is_named:
+    if name in ("mutex", "lock") and state.decisions.is_guessed:
         return (
             "only the whole history shows whether its locks are reentrant",
             f"name the type, as in {{model={name}}}",

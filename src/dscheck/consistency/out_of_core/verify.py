@@ -2,27 +2,25 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory, gettempdir
 from time import perf_counter
-from typing import Any, Final
+from typing import Final
 
 from dscheck.common.account import Account, Exercise, Omission
 from dscheck.common.cluster import Cluster, connected
+from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
-from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, Limits, enforce_limits
 from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency import databases
-from dscheck.consistency.interpretation import name_for_checks
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -35,12 +33,12 @@ from dscheck.consistency.linearizability.realtime import VACUOUS_WARNING
 from dscheck.consistency.out_of_core.plan import IN_MEMORY_ADVICE, LEVEL, PartitionPlan
 from dscheck.consistency.out_of_core.worker import PartitionResult, PartitionTask, check_partition
 from dscheck.consistency.replication import availability
+from dscheck.consistency.request import Request
 from dscheck.consistency.vacuity import Activity, build_account
 from dscheck.consistency.verification import Verification, build_unread
 from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.history import History
 from dscheck.histories.partitioning import PartitionedHistory
-from dscheck.histories.reading import Source
-from dscheck.specifications.specification import Specification
 
 _DEFAULT_MEMORY_BYTES: Final = 2 << 30
 """The memory for which partitions are sized if there is no limit."""
@@ -49,22 +47,16 @@ _MAX_WARNINGS: Final = 3
 """Each partition reports the same problem with its own example, so only a few are kept."""
 
 
-@interruptible
 def verify_out_of_core(
-    source: Source | Sequence[Source],
-    disk: Source | None,
-    *,
-    model: str | Specification | None = None,
-    consistency: Sequence[str] = (),
-    time: float | None = None,
-    memory: int | None = None,
-    cluster: str | Cluster | None = None,
-    allow_vacuous: bool = False,
-    **options: Any,
+    paths: Sequence[Path], request: Request, on_read: Callable[[History], None]
 ) -> Verification:
-    """As `verify`, with the partitions in `disk` or a temporary directory. `options` are those of `read`."""
-    start = perf_counter()
-    if others := [name for name in consistency if resolve(name)[0] != LEVEL]:
+    """As `verify.run`, with the partitions in the requested or in a temporary directory."""
+    start, memory = perf_counter(), request.memory
+    if not paths:
+        raise DscheckError(
+            "only a file can be checked out of core: pass its path, or leave out disk and cluster"
+        )
+    if others := [name for name in request.consistency if resolve(name)[0] != LEVEL]:
         fix = f"request {LEVEL}, which can be checked per key, or {IN_MEMORY_ADVICE}"
         raise WrongOption(f"{others[0]} cannot be checked in partitions", fix=fix)
     aggregator = None
@@ -72,22 +64,21 @@ def verify_out_of_core(
     partition_memory = memory or min(max_bytes or _DEFAULT_MEMORY_BYTES, _DEFAULT_MEMORY_BYTES)
     try:
         with (
-            connected(cluster) as machines,
-            _temporary_directory(Path(disk or gettempdir())) as folder,
-            enforce_limits(time, max_bytes) as budget,
+            connected(request.cluster) as machines,
+            _temporary_directory(Path(request.disk or gettempdir())) as folder,
+            enforce_limits(request.time, max_bytes) as budget,
         ):
-            partitioned = PartitionedHistory(source, folder, **options)
-            plan = PartitionPlan.from_sample(partitioned, model, has_levels=bool(consistency))
-            aggregator = _Aggregator(partitioned, plan, allow_vacuous)
+            partitioned = PartitionedHistory(paths, folder, **request.reader_options)
+            on_read(partitioned.sample)
+            aggregator = _Aggregator(partitioned, PartitionPlan.from_sample(partitioned, request))
             aggregator.check_all(
                 machines or Cluster(1), budget, partition_memory, memory if machines else max_bytes
             )
     except ABORT_EXCEPTIONS as error:
         if aggregator is None:
-            paths = [source] if isinstance(source, str | os.PathLike) else source
-            return build_unread(map(Path, paths), describe_abort(error), [LEVEL])
+            return build_unread(paths, describe_abort(error), [LEVEL])
         aggregator.abort_reason = describe_abort(error)
-    return aggregator.build_verification(perf_counter() - start, consistency)
+    return aggregator.build_verification(perf_counter() - start)
 
 
 def choose_partition_sizes(memory: int | None) -> tuple[int, int]:
@@ -138,7 +129,6 @@ class _Aggregator:
 
     partitioned: PartitionedHistory
     plan: PartitionPlan
-    allow_vacuous: bool
     results: list[PartitionResult] = field(default_factory=list)
     first_violation: PartitionResult | None = None
     """The only result whose partition is kept."""
@@ -162,7 +152,6 @@ class _Aggregator:
                     self.partitioned.with_watched_calls(partition),
                     Limits(seconds=budget.seconds_left, memory=task_memory),
                     current_formatter(),
-                    self.allow_vacuous,
                 )
 
         cluster.ship_class(type(self.plan.specification))
@@ -175,13 +164,13 @@ class _Aggregator:
         if next(pending, None) is None and submitted == len(self.results):
             self.abort_reason = ""
 
-    def build_verification(self, seconds: float, consistency: Sequence[str]) -> Verification:
+    def build_verification(self, seconds: float) -> Verification:
         result = replace(self._merge_results(), seconds=seconds)
         results = (result, *self._report_availability())
         witness = self.first_violation.witness if self.first_violation else None
-        history = self.plan.interpret(
-            self.plan.restore(witness)[0] if witness else self.partitioned.sample
-        ).history
+        decisions = self.plan.decisions
+        excerpt = self.plan.restore(witness)[0] if witness else self.partitioned.sample
+        history = decisions.apply_to(excerpt).recorded
         return Verification(
             history=history,
             omitted_operations=self.partitioned.operations - len(history),
@@ -193,13 +182,13 @@ class _Aggregator:
             ),
             weakest_violated=(LEVEL,) * (result.verdict is Verdict.VIOLATED),
             seconds=seconds,
-            remarks=tuple(filter(None, map(databases.get_remark, consistency))),
-            account=self._merge_accounts()
-            + Account(guesses=self.plan.workload, allow_vacuous=self.allow_vacuous),
+            remarks=tuple(filter(None, map(databases.get_remark, decisions.levels))),
+            account=self._merge_accounts() + decisions.account,
         )
 
     def _report_availability(self) -> Iterator[LevelResult]:
-        if self.plan.requires_availability:
+        """Report the workload's level `available`, which the plan has found to hold."""
+        if availability.LEVEL in self.plan.decisions.levels:
             covered = plural(self.partitioned.operations, "operation")
             algorithm = "counting of successful operations"
             yield LevelResult(
@@ -208,10 +197,10 @@ class _Aggregator:
 
     def _merge_accounts(self) -> Account:
         """Sum over the partitions. Vacuity is decided for the whole history, as it is in memory."""
-        specification = self.plan.specification
-        sample_account = build_account(self.partitioned.sample, name_for_checks(specification), specification)
+        datatype, specification = self.plan.decisions.datatype, self.plan.specification
+        sample_account = build_account(self.partitioned.sample, datatype, specification)
         activity = sum((result.activity for result in self.results), Activity())
-        untested = activity.list_doubts(name_for_checks(specification), specification)
+        untested = activity.list_doubts(datatype, specification)
         outcomes = self._count_outcomes()
         return replace(
             sample_account,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -15,14 +14,16 @@ from dscheck.common.option_names import OptionFormatter, format_keyword, use_for
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.alternative_readings import clear_doubts
 from dscheck.consistency.call_forms import CallForm, detect_call_form
-from dscheck.consistency.interpretation import excuse_violations, is_own, name_for_checks
+from dscheck.consistency.excuses import excuse_violations
+from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
-from dscheck.consistency.linearizability.check import check, evict_table
+from dscheck.consistency.linearizability.check import check_interpreted, evict_table
 from dscheck.consistency.linearizability.near_linear.datatype import cite
 from dscheck.consistency.linearizability.positions import break_ties
 from dscheck.consistency.out_of_core.plan import (
     ALL_ARGUMENTS,
     IN_MEMORY_ADVICE,
+    LEVEL,
     WORKLOAD_ADVICE,
     PartitionPlan,
     refuse,
@@ -31,6 +32,7 @@ from dscheck.consistency.vacuity import Activity, count_outcomes, measure_activi
 from dscheck.histories.formats.maelstrom import infer_workload
 from dscheck.histories.history import History
 from dscheck.histories.partitioning import Partition
+from dscheck.specifications.catalogue import is_own
 
 _TIES: Final = (
     "processes moved to other keys at the instant an operation completed, and the order of these ties "
@@ -45,7 +47,6 @@ class PartitionTask(NamedTuple):
     partition: Partition
     limits: Limits
     format_option: OptionFormatter = format_keyword
-    allow_vacuous: bool = False
 
 
 class PartitionResult(NamedTuple):
@@ -68,25 +69,22 @@ def _check(task: PartitionTask) -> PartitionResult:
     plan, partition, budget = task.plan, task.partition, Budget(task.limits)
     recorded, tied_lines = plan.restore(partition)
     _check_agreement(plan, recorded)
-    interpretation = plan.interpret(
-        replace(recorded, account=recorded.account + Account(allow_vacuous=task.allow_vacuous))
-    )
-    history = interpretation.history
+    state = plan.decisions.apply_to(recorded)
+    history = state.recorded
+
+    def check(variant: Interpretation) -> list[LevelResult]:
+        return check_interpreted(variant, LEVEL, budget.remaining())
+
+    [result] = check(state)
     back_to_back = np.isin(history.line, tied_lines)
-    [result] = check(history, plan.specification, limits=budget.remaining())
     if result.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
-        [strict_result] = check(
-            _break_ties_by_line(history, back_to_back), plan.specification, limits=budget.remaining()
-        )
-        result = (
-            undecided_if_holds(result, _TIES) if strict_result.verdict is Verdict.VIOLATED else strict_result
-        )
-    recheck = partial(check, specification=plan.specification, limits=budget.remaining())
-    [result] = excuse_violations(interpretation, [result], recheck, is_keyed=True)
-    _, [result] = clear_doubts(
-        Account(), history, [result], lambda other: recheck(plan.interpret(other).history)
+        [by_line] = check(state.change(lambda one: _break_ties_by_line(one, back_to_back)))
+        result = undecided_if_holds(result, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
+    [result] = excuse_violations(state, [result], check)
+    _, [result] = clear_doubts(Account(), state, [result], check)
+    activity = measure_activity(
+        history, plan.decisions.datatype, plan.specification, lambda rows: check(state.without(rows))
     )
-    activity = measure_activity(history, name_for_checks(plan.specification), plan.specification, recheck)
     if partition.is_continued:
         activity += measure_cut(history)
     evict_table(plan.specification)

@@ -1,0 +1,229 @@
+"""Select the checkers that fit an interpreted history and its levels, and run them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.deliveries import check as deliveries
+from dscheck.consistency.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
+from dscheck.consistency.implications import Implications, propagate_verdicts
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.isolation import bank, timestamps
+from dscheck.consistency.isolation import check as isolation
+from dscheck.consistency.isolation.levels import LEVELS
+from dscheck.consistency.level_result import (
+    ABORT_EXCEPTIONS,
+    INTERRUPT_REASON,
+    TRUNCATED_REASON,
+    LevelResult,
+    describe_abort,
+    mark_unchecked,
+    undecided_if_holds,
+)
+from dscheck.consistency.levels import (
+    IMPLICATIONS,
+    REGISTER_IMPLICATIONS,
+    Family,
+    resolve,
+)
+from dscheck.consistency.linearizability import check as linearizability
+from dscheck.consistency.linearizability.explanations import add_initial_value_advice
+from dscheck.consistency.replication import check as replication
+from dscheck.consistency.sessions import check as sessions
+from dscheck.consistency.sessions.accesses import CAS, READS, WRITES
+from dscheck.consistency.sessions.sets import check as sets
+from dscheck.consistency.sessions.units import undecided_if_unit_suspect
+from dscheck.histories.history import History
+from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
+
+_REGISTERS: Final = ("register", "cas-register", "kv")
+"""The data types to which session guarantees and staleness apply."""
+
+
+def _needs_real_time(level: str) -> bool:
+    return level == "strict-serializable" or (
+        level.startswith("strong-") and not level.startswith("strong-session-")
+    )
+
+
+class HistoryChecks:
+    """Runs the checkers on one history within a shared budget."""
+
+    def __init__(self, state: Interpretation, budget: Budget) -> None:
+        self._state = state
+        self.history, self.datatype = state.history, state.decisions.datatype
+        self.requested = list(dict.fromkeys(map(resolve, state.decisions.levels)))
+        """The requested levels, with their families; empty for the default."""
+        self._budget = budget
+        self._abort_reason = budget.exhausted_reason
+        """Why no further level is checked; empty while checking may continue."""
+        self.left_out: npt.NDArray[np.bool_] | None = None
+        """The operations that some check so far has left out."""
+
+    @property
+    def limits(self) -> Limits:
+        """The remaining time and memory."""
+        return Limits(seconds=self._budget.seconds_left, memory=self._budget.memory)
+
+    @property
+    def implications(self) -> Implications:
+        """The implications between levels that are valid for this data type."""
+        is_built_in = not is_own(self._state.decisions.specification)
+        is_simple = self.history.micro is None and self.datatype in _REGISTERS
+        return REGISTER_IMPLICATIONS if is_built_in and is_simple else IMPLICATIONS
+
+    def choose_default_level(self) -> tuple[str, Family]:
+        """Return the level that determines the verdict if none is requested."""
+        if self._state.decisions.is_transactional:
+            timed = self.history.ordered_in_time
+            return "strict-serializable" if timed else "strong-session-serializable", Family.TRANSACTIONS
+        if self.datatype in ("total-queue", "log"):
+            return "exactly-once", Family.DELIVERIES
+        timed = self.history.ordered_in_time
+        return "linearizable" if timed else "sequentially-consistent", Family.OBJECTS
+
+    def check(self) -> list[LevelResult]:
+        """Check the requested levels, or else all that the history can decide."""
+        return self._check_levels(self.requested) if self.requested else self._check_all()
+
+    def _check_all(self) -> list[LevelResult]:
+        """Check every level that the history can decide at reasonable cost, strongest first."""
+        level, family = self.choose_default_level()
+        if family is Family.TRANSACTIONS:
+            return timestamps.drop_unclaimed_levels(
+                self._check_or_abort(family, self._list_isolation_levels())
+            )
+        if family is Family.DELIVERIES:
+            return self._check_or_abort(family, deliveries.list_levels(self.datatype))
+        results = self._check_or_abort(family, [level])
+        if results[0].verdict is Verdict.VIOLATED and self.datatype in deliveries.DATATYPES:
+            return results + self._check_or_abort(Family.DELIVERIES, deliveries.list_levels(self.datatype))
+        if results[0].verdict is Verdict.HOLDS or self.datatype not in _REGISTERS:
+            return results
+        try:
+            return results + self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
+        except DscheckError as error:  # the values do not fit, such as strings that are appended to
+            return results + [
+                mark_unchecked(name, f"not applicable: {error}") for name in sessions.DEFAULT_LEVELS
+            ]
+
+    def check_without(self, rows: npt.NDArray[np.bool_]) -> list[LevelResult]:
+        """Check the default level as if these operations had failed."""
+        return self.check_variant(self._state.without(rows).decide(levels=(self.choose_default_level()[0],)))
+
+    def check_variant(self, other: Interpretation) -> list[LevelResult]:
+        """Check another history within the same budget; return nothing if that is used up."""
+        if not self._abort_reason:
+            with suppress(LimitReached), enforce_limits(self._budget.seconds_left):
+                checks = HistoryChecks(other, self._budget)
+                return list(propagate_verdicts(checks.check(), checks.implications))
+        return []
+
+    def _list_isolation_levels(self) -> list[str]:
+        """Return the isolation levels, and the related ones, that the history can decide."""
+        if self.history.micro is None:
+            return [*(bank.BANK_LEVELS if bank.is_bank(self.history) else ()), *LEVELS]
+        timed = self.history.ordered_in_time
+        claimed = timestamps.LEVELS if isolation.has_usable_timestamps(self.history) else ()
+        names = [*LEVELS, *claimed]
+        return [name for name in names if timed or not _needs_real_time(name)]
+
+    def _check_levels(self, requested: Sequence[tuple[str, Family]]) -> list[LevelResult]:
+        if self.datatype == "log":
+            requested = [
+                (name, Family.DELIVERIES if name in deliveries.ISOLATION else level_family)
+                for name, level_family in requested
+            ]
+        if (
+            any(level_family is Family.TRANSACTIONS for _, level_family in requested)
+            and not self._state.decisions.is_transactional
+        ):
+            name = next(name for name, level_family in requested if level_family is Family.TRANSACTIONS)
+            raise DscheckError(
+                f"{self.history.name} has operations on a {self.datatype}, but {name} applies only to "
+                f"transactions: request linearizable, or leave {format_option('consistency')} out"
+            )
+        results: list[LevelResult] = []
+        for family in Family:
+            names = [name for name, level_family in requested if level_family is family]
+            for part in ([name] for name in names) if family is Family.OBJECTS else [names] if names else []:
+                results += self._check_or_abort(family, part)
+        return results
+
+    def _check_or_abort(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
+        """As `check_family`, but return undecided results after Ctrl-C or once a limit is reached."""
+        if not self._abort_reason:
+            try:
+                results = self.check_family(family, names)
+                if self.history.hints.get("incomplete"):
+                    results = [undecided_if_holds(result, TRUNCATED_REASON) for result in results]
+            except ABORT_EXCEPTIONS as error:
+                self._abort_reason = describe_abort(error)
+            else:
+                self._abort_reason = (
+                    INTERRUPT_REASON
+                    if any(result.interrupted for result in results)
+                    else self._budget.exhausted_reason
+                )
+                return results
+        return [mark_unchecked(name, self._abort_reason) for name in names]
+
+    def check_family(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
+        """Check levels of one family. A limit or Ctrl-C may raise an exception."""
+        used = self._mark_used(family)
+        if (left_out := mark_left_out(self.history, used)) is not None:
+            self.left_out = left_out if self.left_out is None else self.left_out | left_out
+        return check_with_ignored(self.history, used, names, partial(self._run_checker, family))
+
+    def _mark_used(self, family: Family) -> npt.NDArray[np.bool_]:
+        """Return the operations that the family's checker either checks or rejects."""
+        history = self.history
+        if family is Family.DELIVERIES or (family is Family.REPLICATION and self.datatype == "log"):
+            return deliveries.mark_used_operations(history, self.datatype)
+        if history.micro is not None:
+            plain = history.calls(*READS, *WRITES, CAS) if family is Family.SESSIONS else False
+            return mark_with_steps(history) | plain
+        if family is Family.TRANSACTIONS:
+            return history.calls(*SPECIFICATIONS["bank"].functions)
+        return np.ones(len(history), np.bool_)
+
+    def _run_checker(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
+        match family:
+            case Family.OBJECTS:
+                state = replace(self._state, history=history)
+                return linearizability.check_interpreted(state, names[0], self.limits)
+            case Family.TRANSACTIONS:  # the checker of a bank interprets it in several ways
+                return isolation.check(
+                    self._state.recorded if history.micro is None else history, names, self.limits
+                )
+            case Family.SESSIONS:
+                return self._check_sessions(history, names)
+            case Family.DELIVERIES:
+                return deliveries.check(history, self.datatype, names, self.limits)
+            case Family.REPLICATION:
+                return replication.check(history, self.datatype, names)
+
+    def _check_sessions(self, history: History, names: Sequence[str]) -> list[LevelResult]:
+        if self.datatype == "set":
+            results = sets.check(history, names, IMPLICATIONS, self.limits)
+        else:
+            results = [
+                add_initial_value_advice(history, self.datatype, replace(result, account=history.account))
+                for result in sessions.check(history, names, self.limits)
+            ]
+        warnings = self._state.warnings
+        return [
+            undecided_if_unit_suspect(history, replace(result, warnings=(*warnings, *result.warnings)))
+            for result in results
+        ]

@@ -1,0 +1,95 @@
+"""A violation is undecided if something that was left out could explain it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.level_result import LevelResult, undecided_if_violated
+from dscheck.histories.history import SCAN, Suspect, select_rows
+from dscheck.histories.options import mark_excused
+
+EXCUSED: Final = "the apparent violation may be due to"
+Check = Callable[[Interpretation], Iterable[LevelResult]]
+"""Checks a variant of the history at the same levels."""
+
+
+def excuse_violations(state: Interpretation, results: list[LevelResult], check: Check) -> list[LevelResult]:
+    """Keep the violations that remain without the excused keys, and under the reading of each suspect.
+
+    The others are undecided, or get a warning if the user accepts what was left out.
+    """
+    is_accepted = state.recorded.account.allow_vacuous
+    state = replace(state, excuses={}) if is_accepted else state
+    on_keys = [suspect for suspect in state.recorded.suspects if suspect.reading is None]
+    causes: dict[str, str] = {}
+    if (state.excuses or on_keys) and (violated := _select_violated(results)):
+        rest = _without_excused(state, on_keys)
+        remaining = {} if rest is None else _select_violated(check(rest))
+        causes = {name: _name_cause(state, on_keys, violated[name]) for name in violated.keys() - remaining}
+        results = [
+            replace(remaining[one.level], account=one.account)
+            if one.level in violated.keys() & remaining
+            else one
+            for one in results
+        ]
+    for suspect in state.recorded.suspects:
+        if suspect.reading is not None and (open_levels := _select_violated(results).keys() - causes):
+            with suppress(DscheckError):  # that reading does not fit the data type
+                other = state.decisions.apply_to(replace(suspect.reading(), hints=state.recorded.hints))
+                rest = _without_excused(other, on_keys)
+                remaining = {} if rest is None else _select_violated(check(rest))
+                causes |= dict.fromkeys(open_levels - remaining.keys(), _describe([suspect]))
+
+    def excuse(result: LevelResult) -> LevelResult:
+        cause = causes[result.level]
+        if is_accepted:
+            return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}"))
+        return undecided_if_violated(result, f"{EXCUSED} {cause}")
+
+    return [excuse(result) if result.level in causes else result for result in results]
+
+
+def _select_violated(results: Iterable[LevelResult]) -> dict[str, LevelResult]:
+    return {result.level: result for result in results if result.verdict is Verdict.VIOLATED}
+
+
+def _without_excused(state: Interpretation, suspects: Sequence[Suspect]) -> Interpretation | None:
+    """Return the history in which nothing happens on the excused keys; None if nothing else is left."""
+    history, specification = state.recorded, state.decisions.specification
+    if not (state.excuses or suspects):
+        return state
+    if any(suspect.keys is None for suspect in suspects):
+        return None
+    keys = [key for suspect in suspects for key in suspect.keys or ()]
+    excused = mark_excused(history, state.excuses) | np.isin(history.key, keys)
+    if history.micro is not None and not state.excuses:
+        is_scan = history.micro.kind == SCAN  # it may return any key
+        micro = history.micro.select(~(np.isin(history.micro.key, keys) | is_scan))
+        excused = np.where(np.diff(history.micro.offsets) > 0, np.diff(micro.offsets) == 0, excused)
+        state = state.change(lambda one: replace(one, micro=micro))
+    elif specification is None or not specification.keyed:
+        return None
+    return None if excused.all() else state.without(excused)
+
+
+def _name_cause(state: Interpretation, suspects: Sequence[Suspect], result: LevelResult) -> str:
+    """Name what could explain a violation, preferring what touches the keys of its witnesses."""
+    if not suspects:
+        return next(iter(state.excuses.values())).cause
+    rows = [row for anomaly in result.anomalies for row in anomaly.witness.operations]
+    witnesses = select_rows(state.recorded, np.array(rows, np.int64))
+    keys = set((witnesses.key if witnesses.micro is None else witnesses.micro.key).tolist())
+    return _describe([one for one in suspects if one.keys is None or one.keys & keys] or suspects)
+
+
+def _describe(suspects: Sequence[Suspect]) -> str:
+    causes = " or ".join(dict.fromkeys(suspect.cause for suspect in suspects))
+    return f"{causes}; {suspects[0].remedy}" if suspects[0].remedy else causes

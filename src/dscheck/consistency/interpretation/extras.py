@@ -1,0 +1,84 @@
+"""Leave out what the data type lacks: errors of reads, options of watched calls, and status calls."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from dscheck.consistency.queue_status import drop_status_calls, find_cleared_keys
+from dscheck.consistency.vacuity import build_call
+from dscheck.histories.history import History
+from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
+from dscheck.histories.options import Excuse, without_options
+from dscheck.histories.watched_calls import iter_watched, with_all_arguments
+from dscheck.specifications.catalogue import is_own
+from dscheck.specifications.specification import REFUSED, Specification
+
+_UNLIKELY_RESULT: Final = "a result that no call returns"
+
+
+def leave_out_extras(
+    history: History, model: str | Specification | None, *, all_arguments: bool = False
+) -> tuple[History, dict[int, Excuse]]:
+    """Return the rest of the history, and by the code of a key, what could explain a violation on it.
+
+    Args:
+        all_arguments: keep the options of watched calls, as a part of their argument.
+    """
+    functions = model.functions if isinstance(model, Specification) else ()
+    excuses: dict[int, Excuse] = {}
+    if history.watched is not None:
+        history = _restore_method_names(history, functions if is_own(model) else ())
+        shown = with_all_arguments(history) if all_arguments else history
+        raised = [row for row, call in iter_watched(shown) if call.error and _is_read(shown, row, model)]
+        history = with_raised_reading(history, raised)
+        if all_arguments:
+            history = replace(with_all_arguments(history), watched=None)
+        else:
+            history, excuses = without_options(
+                history, starts_empty=_starts_empty(history, model), is_built_in=not is_own(model)
+            )
+    kept = drop_status_calls(history, functions)
+    if kept is not history and "empty" not in functions:
+        excuses |= dict.fromkeys(
+            find_cleared_keys(history), Excuse("a call of empty, which may clear the queue")
+        )
+    return kept, excuses
+
+
+def _restore_method_names(history: History, specified: Sequence[str]) -> History:
+    """Give calls such as `put_nowait` their own name again, if the specification has it."""
+    methods = {row: call.method for row, call in iter_watched(history) if call.method in specified}
+    if not methods:
+        return history
+    functions = tuple(dict.fromkeys([*history.functions, *methods.values()]))
+    column = history.function.copy()
+    column[list(methods)] = [functions.index(name) for name in methods.values()]
+    return replace(history, functions=functions, function=column)
+
+
+def _starts_empty(history: History, model: str | Specification | None) -> bool:
+    if history.hints.get("initial") is not None:
+        return False
+    if not isinstance(model, Specification):
+        return "initial" not in (model or "")
+    with suppress(Exception):  # the check reports it
+        return model.initial() is None if is_own(model) else model.beginning is None
+    return False
+
+
+def _is_read(history: History, row: int, model: str | Specification | None) -> bool:
+    """Whether the operation returns nil if it finds nothing."""
+    function = history.functions[history.function[row]]
+    if is_named_like_a_read(function):
+        return True
+    if isinstance(model, Specification) and is_own(model):
+        with suppress(Exception):
+            call, empty = build_call(history, row, model), model.initial()
+            return function in model.pure or (
+                model.step(empty, replace(call, result=None)) == empty
+                and model.step(empty, replace(call, result=_UNLIKELY_RESULT)) is REFUSED
+            )
+    return False

@@ -1,0 +1,201 @@
+"""Interpret a history, as a list of passes.
+
+Some passes *decide* something for the whole history: the names of the functions, the levels and the data
+type. `Interpretation.apply_to` runs the same passes on a partition or on another reading, with those
+decisions kept.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Account
+from dscheck.consistency import datatypes, workloads
+from dscheck.consistency.acknowledgements import normalise_results, warn_of_untaken_element
+from dscheck.consistency.function_names import canonicalise_functions, rename_functions, restore_queue_methods
+from dscheck.consistency.implicit_keys import infer_keys
+from dscheck.consistency.initial_values import apply_initial_value
+from dscheck.consistency.interpretation.extras import leave_out_extras
+from dscheck.consistency.locks import warn_of_foreign_release
+from dscheck.consistency.request import Request
+from dscheck.histories.history import FAIL, History
+from dscheck.histories.options import Excuse
+from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.specification import Specification
+
+_CHECKED_BY_NAME: Final = ("log", "total-queue", "bank")
+_WITH_ISOLATION: Final = (*datatypes.TRANSACTIONS, "set")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Decisions:
+    """What holds for a whole history, and so for each of its partitions."""
+
+    model: str | Specification | None = None
+    """The data type that the user named."""
+    all_arguments: bool = False
+    """Whether the options of watched calls are a part of their argument."""
+    names: Mapping[str, str] | None = None
+    """The data type's name for each recorded function; None until it is decided."""
+    levels: tuple[str, ...] = ()
+    """The levels that the user or the workload asks for; empty for the data type's default."""
+    datatype: str = ""
+    """The name by which the checkers know the data type; empty until it is decided."""
+    specification: Specification | None = None
+    """None for transactions."""
+    is_transactional: bool = False
+    """Whether isolation levels apply."""
+    is_guessed: bool = False
+    """Whether neither the user nor the input names the data type."""
+    account: Account = field(default_factory=Account)
+    """The user's choice of which doubts count, and the guesses behind the levels."""
+
+    def apply_to(self, history: History) -> Interpretation:
+        """Interpret a history in line with these decisions, and make those that are still open."""
+        return _run(PASSES, Interpretation(decisions=self, recorded=history, history=history))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Interpretation:
+    """A history in the form that the checkers expect."""
+
+    decisions: Decisions
+    history: History
+    recorded: History
+    """The same rows with the keys, arguments and results that were recorded. Reports show these."""
+    excuses: Mapping[int, Excuse] = field(default_factory=dict)
+    """What was left out and could explain a violation, by the code of a recorded key."""
+    warnings: tuple[str, ...] = ()
+
+    def decide(self, **decisions: object) -> Interpretation:
+        return replace(self, decisions=replace(self.decisions, **decisions))  # type: ignore[arg-type]
+
+    def change(self, change: Callable[[History], History]) -> Interpretation:
+        """Apply a change to both forms of the history."""
+        history = change(self.history)
+        recorded = history if self.recorded is self.history else change(self.recorded)
+        return replace(self, history=history, recorded=recorded)
+
+    def without(self, rows: npt.NDArray[np.bool_]) -> Interpretation:
+        """Return the interpretation in which these operations failed. Rows keep their numbers."""
+        return self.change(lambda one: replace(one, outcome=np.where(rows, np.uint8(FAIL), one.outcome)))
+
+
+Pass = Callable[[Interpretation], Interpretation]
+
+
+def interpret(history: History, request: Request, *, all_arguments: bool = False) -> Interpretation:
+    """Run all passes. Raises DscheckError if no data type fits, or if the operations do not fit theirs."""
+    given = Decisions(
+        model=request.model,
+        all_arguments=all_arguments,
+        levels=tuple(request.consistency),
+        account=request.account,
+    )
+    return given.apply_to(history)
+
+
+def interpret_as(
+    history: History, specification: Specification, *, is_guessed: bool = False
+) -> Interpretation:
+    """Interpret the keys, initial values and results of a history that has the specification's functions."""
+    decisions = Decisions(
+        datatype=_name_for_checks(specification), specification=specification, is_guessed=is_guessed
+    )
+    return _run(_VALUE_PASSES, Interpretation(decisions=decisions, recorded=history, history=history))
+
+
+def _run(passes: Iterable[Pass], interpretation: Interpretation) -> Interpretation:
+    for run_pass in passes:
+        interpretation = run_pass(interpretation)
+    return interpretation
+
+
+def _leave_out_extras(state: Interpretation) -> Interpretation:
+    decisions = state.decisions
+    history, excuses = leave_out_extras(state.history, decisions.model, all_arguments=decisions.all_arguments)
+    return replace(state, history=history, recorded=history, excuses=excuses)
+
+
+def _name_functions(state: Interpretation) -> Interpretation:
+    history, model, names = state.history, state.decisions.model, state.decisions.names
+    if names is not None:
+        return state.change(lambda one: rename_functions(one, names))
+    if isinstance(model, Specification):
+        renamed = restore_queue_methods(history, model)
+    else:
+        renamed = canonicalise_functions(history, model)
+    names = {name: name for name in history.functions}
+    for row in () if renamed is history else np.unique(history.function, return_index=True)[1]:
+        names[history.functions[history.function[row]]] = renamed.functions[renamed.function[row]]
+    return replace(state, history=renamed, recorded=renamed).decide(names=names)
+
+
+def _choose_levels(state: Interpretation) -> Interpretation:
+    decisions = state.decisions
+    is_default = decisions.model in (None, state.history.hints.get("datatype"))
+    if is_default and not (decisions.levels or decisions.datatype):
+        levels, guesses = workloads.choose_levels(state.history)
+        state = state.decide(levels=levels, account=decisions.account + Account(guesses=guesses))
+    account = state.decisions.account
+    return state.change(lambda one: replace(one, account=one.account + account))
+
+
+def _choose_datatype(state: Interpretation) -> Interpretation:
+    history, model = state.history, state.decisions.model
+    if isinstance(model, str):
+        history, model = datatypes.apply_transaction_options(history, model)
+        state = replace(state, history=history, recorded=history)
+    if state.decisions.datatype:
+        return state
+    if isinstance(model, str) and not datatypes.resolve_transactional(history, model):
+        model = datatypes.build_specification(history, model)
+    if isinstance(model, Specification):
+        return state.decide(datatype=_name_for_checks(model), specification=model)
+    datatype = datatypes.resolve_transactional(history, model) if model else datatypes.detect(history)
+    has_objects = history.micro is None and datatype in SPECIFICATIONS
+    return state.decide(
+        datatype=datatype,
+        specification=datatypes.build_specification(history, datatype) if has_objects else None,
+        is_transactional=datatype == "bank" or (history.micro is not None and datatype in _WITH_ISOLATION),
+        is_guessed="datatype" not in history.hints,
+    )
+
+
+def _name_for_checks(model: Specification) -> str:
+    """Keep a user's `step` from the checkers of some built-in types, which would not call it."""
+    built_in = SPECIFICATIONS.get(model.name) if model.name in _CHECKED_BY_NAME else None
+    is_namesake = built_in is not None and type(model).step is not built_in.step
+    return f"user-defined {model.name}" if is_namesake else model.name
+
+
+def _for_specification(step: Callable[[History, Specification], tuple[History, tuple[str, ...]]]) -> Pass:
+    """Make a pass of a function that returns a changed history and warnings. Transactions skip it."""
+
+    def run_pass(state: Interpretation) -> Interpretation:
+        if state.decisions.specification is None:
+            return state
+        history, warnings = step(state.history, state.decisions.specification)
+        return replace(state, history=history, warnings=(*state.warnings, *warnings))
+
+    return run_pass
+
+
+def _warn_of_mistakes(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
+    untaken = warn_of_untaken_element(history, specification)
+    return history, (*untaken, *warn_of_foreign_release(history, specification))
+
+
+_VALUE_PASSES: Final = (
+    _for_specification(infer_keys),
+    _for_specification(apply_initial_value),
+    _for_specification(normalise_results),
+    _for_specification(_warn_of_mistakes),
+)
+"""The passes that change only `history`, and leave `recorded` as it is."""
+PASSES: Final = (_leave_out_extras, _name_functions, _choose_levels, _choose_datatype, *_VALUE_PASSES)
