@@ -13,6 +13,8 @@ from typing import Any, Protocol, Self, TypeAlias, final, type_check_only
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.histories.function_table import FunctionTable
+
 Buffer: TypeAlias = npt.NDArray[Any] | array[int] | bytes | memoryview
 """A contiguous array of numbers. The element type depends on the parameter."""
 Path: TypeAlias = list[tuple[int, int]]
@@ -525,7 +527,7 @@ class Reader:
         jepsen: bool = False,
         exact: bool = False,
         truncated: bool = False,
-        vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], list[str]] | None = None,
+        vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], FunctionTable] | None = None,
     ) -> Self:
         """Create a reader.
 
@@ -537,7 +539,7 @@ class Reader:
             exact: Keep results as recorded: do not drop echoed arguments or convert lists to sets.
             truncated: Ignore an incomplete last line of json-lines input.
             vocabulary: (recorded function, new name) pairs; (recorded type or error, meaning) pairs, where
-                a meaning is ok, fail, unknown or absent; and the functions that read. In lower case.
+                a meaning is ok, fail, unknown or absent; both in lower case; and the declared functions.
         """
     def feed(self, chunk: bytes) -> None:
         """Parse the next chunk of input. Raise ParseError if it is invalid."""
@@ -599,7 +601,14 @@ def cut_records(records: bytes, blind: Sequence[int], pure: Sequence[int]) -> tu
     """
 
 def restore_records(
-    metadata: bytes, records: bytes, *, jepsen: bool, exact: bool, paired: bool, is_set: bool
+    metadata: bytes,
+    records: bytes,
+    functions: FunctionTable,
+    *,
+    jepsen: bool,
+    exact: bool,
+    paired: bool,
+    is_set: bool,
 ) -> dict[str, Any]:
     """Convert records to columns like those of `Reader.finish`, plus `back_to_back` (one byte per row)."""
 

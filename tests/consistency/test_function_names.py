@@ -8,7 +8,7 @@ import pytest
 
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.function_names import SYNONYMS, canonicalise_functions
+from dscheck.consistency.function_names import canonicalise_functions
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS
@@ -60,12 +60,11 @@ def test_ambiguous_synonyms_require_a_model() -> None:
 
 
 def test_every_synonym_maps_to_its_function() -> None:
-    for datatype, functions in SYNONYMS.items():
-        assert functions.keys() <= set(SPECIFICATIONS[datatype].functions)
-        for canonical, names in functions.items():
-            for name in names.split():
+    for datatype, cls in SPECIFICATIONS.items():
+        for function in cls.declarations:
+            for name in function.by_name():
                 history = canonicalise_functions(build_sequential((name, None, True)), datatype)
-                assert history.functions == (canonical,)
+                assert history.functions == (function.name,)
 
 
 @pytest.mark.parametrize(

@@ -8,42 +8,22 @@ use super::micro_operations::ADD;
 use super::operation::FormatOptions;
 use super::pool::{BOOL, Kind, NIL};
 use super::recorder::{Payload, RawEvent, Recorder};
-use super::vocabulary::Meaning;
+use super::vocabulary::{DeclaredFunctions, Meaning};
 use std::collections::{HashMap, HashSet};
-
-/// Functions that take no argument, even if the history records one.
-const WITHOUT_ARGUMENT: [&str; 5] = ["read", "dequeue", "pop", "peek", "get"];
-
-/// Updates that only acknowledge success, so that a result equal to the argument is an echo. Other results (a
-/// rank, a score, a new sum) may equal the argument by coincidence.
-const ECHOING: [&str; 16] = [
-    "write",
-    "cas",
-    "put",
-    "append",
-    "delete",
-    "enqueue",
-    "push",
-    "push_front",
-    "push_back",
-    "insert",
-    "add",
-    "remove",
-    "inc",
-    "dec",
-    "transfer",
-    "release",
-];
 
 /// Moves the keys of `[key value]` pairs, as recorded by `jepsen.independent`, into the key column.
 ///
 /// Applies if the values were tagged as pairs (`is_tagged`) or the arguments imply keys (see `implies_keys`),
 /// and every argument and result is such a pair. Returns whether the keys were split.
-pub fn split_keys(columns: &mut Columns, is_tagged: bool) -> Result<bool, ReadError> {
+pub fn split_keys(
+    columns: &mut Columns,
+    is_tagged: bool,
+    declared: &DeclaredFunctions,
+) -> Result<bool, ReadError> {
     let rows = columns.process.len();
     let is_plain = columns.key.iter().all(|&key| key == NIL);
     let pool = &columns.pool;
-    if !is_plain || rows == 0 || !(is_tagged || implies_keys(columns)) {
+    if !is_plain || rows == 0 || !(is_tagged || implies_keys(columns, declared)) {
         return Ok(false);
     }
     let has_result = |row: usize| columns.outcome[row] == OK && columns.result[row] != NIL;
@@ -75,34 +55,41 @@ pub fn split_keys(columns: &mut Columns, is_tagged: bool) -> Result<bool, ReadEr
 
 /// Returns whether some function has arguments that only make sense as `[key argument]`.
 ///
-/// The first candidate function that occurs in the history decides. A function without an argument must
-/// always be invoked with `[key nil]`, and compare-and-set with `[key [old new]]`.
-fn implies_keys(columns: &Columns) -> bool {
+/// A function without an argument must always be invoked with `[key nil]`, and compare-and-set with
+/// `[key [old new]]`.
+fn implies_keys(columns: &Columns, declared: &DeclaredFunctions) -> bool {
     let pool = &columns.pool;
-    let mut names = WITHOUT_ARGUMENT.into_iter().chain(["acquire", "cas"]);
-    let decided = names.find_map(|name| {
-        let number = columns.functions.iter().position(|known| known == name)? as u16;
-        let mut calls =
-            columns.function.iter().zip(&columns.argument).filter(|call| *call.0 == number).peekable();
-        calls.peek()?;
-        Some(calls.all(|(_, &argument)| match pair(pool, argument) {
-            Some((key, inner)) if name == "cas" => pair(pool, key).is_none() && pair(pool, inner).is_some(),
-            Some((_, inner)) => inner == NIL,
-            None => false,
-        }))
-    });
-    decided == Some(true)
+    columns.functions.iter().enumerate().any(|(number, name)| {
+        let compares = declared.comparing.contains(name);
+        if !compares && !declared.without_argument.contains(name) {
+            return false;
+        }
+        let mut calls = columns
+            .function
+            .iter()
+            .zip(&columns.argument)
+            .filter(|call| *call.0 as usize == number)
+            .peekable();
+        calls.peek().is_some()
+            && calls.all(|(_, &argument)| match pair(pool, argument) {
+                Some((key, inner)) if compares => pair(pool, key).is_none() && pair(pool, inner).is_some(),
+                Some((_, inner)) => inner == NIL,
+                None => false,
+            })
+    })
 }
 
 /// Clears update results that only echo the argument and, in Jepsen histories, the arguments of functions
 /// that take none.
 ///
-/// A boolean is never treated as an echo.
-pub fn drop_echoes(columns: &mut Columns, jepsen: bool) {
-    let mark_functions = |names: &[&str]| -> Vec<bool> {
-        columns.functions.iter().map(|name| names.contains(&name.as_str())).collect()
+/// A boolean is never treated as an echo. Other results (a rank, a score, a new sum) may equal the argument by
+/// coincidence.
+pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunctions) {
+    let mark_functions = |names: &[String]| -> Vec<bool> {
+        columns.functions.iter().map(|name| names.contains(name)).collect()
     };
-    let (takes_no_argument, may_echo) = (mark_functions(&WITHOUT_ARGUMENT), mark_functions(&ECHOING));
+    let takes_no_argument = mark_functions(&declared.jepsen_reads);
+    let may_echo = mark_functions(&declared.echoing);
     for row in 0..columns.process.len() {
         let (function, result) = (columns.function[row] as usize, columns.result[row]);
         if takes_no_argument[function] {
@@ -170,8 +157,8 @@ pub fn apply_meaning(
     let function = event.function.or_else(|| recorder.pending_function(event.process));
     let Columns { functions, pool, .. } = &mut recorder.columns;
     let result = match function.map(|function| &functions[function as usize]) {
-        Some(name) if options.vocabulary.reads.contains(name) => NIL,
-        Some(name) if name == "delete" => {
+        Some(name) if options.vocabulary.declared.finding.contains(name) => NIL,
+        Some(name) if options.vocabulary.declared.deleting.contains(name) => {
             let result = pool.boolean(false);
             let value = if let Payload::Code(value) = event.result { value } else { NIL };
             let key = pair(pool, value).filter(|_| options.jepsen).map(|(key, _)| key);

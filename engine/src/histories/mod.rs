@@ -45,4 +45,4 @@ pub use operation::FormatOptions;
 pub use pool::{ATOM_BASE, Atom, COMPOUND_BASE, NIL, Pool};
 pub use recorder::Order;
 pub use stream::{Layout, StreamReader};
-pub use vocabulary::{Meaning, Vocabulary};
+pub use vocabulary::{DeclaredFunctions, Meaning, Names, Vocabulary};

@@ -30,8 +30,35 @@ impl Meaning {
 pub struct Vocabulary {
     pub functions: Vec<(String, String)>,
     pub outcomes: Vec<(String, Meaning)>,
-    /// The functions that return nil if they find nothing.
-    pub reads: Vec<String>,
+    pub declared: DeclaredFunctions,
+}
+
+/// Names of functions by property, from the declarations in `dscheck.specifications`.
+#[derive(Default)]
+pub struct DeclaredFunctions {
+    /// They return a result and take no argument.
+    pub without_argument: Names,
+    /// They take `[old new]`.
+    pub comparing: Names,
+    /// They return nil if they find nothing.
+    pub finding: Names,
+    /// They remove a key, and return false if there is none.
+    pub deleting: Names,
+    /// Jepsen's workloads call them without an argument, whatever the history records. Matched exactly.
+    pub jepsen_reads: Vec<String>,
+    /// They only acknowledge success, so a result equal to the argument is an echo. Matched exactly.
+    pub echoing: Vec<String>,
+}
+
+/// Names in lower case and without word separators.
+#[derive(Default)]
+pub struct Names(pub Vec<String>);
+
+impl Names {
+    pub fn contains(&self, name: &str) -> bool {
+        let simplified = || name.chars().filter(|c| !matches!(c, '_' | '-')).flat_map(char::to_lowercase);
+        self.0.iter().any(|known| known.chars().eq(simplified()))
+    }
 }
 
 impl Vocabulary {

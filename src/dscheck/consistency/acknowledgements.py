@@ -7,7 +7,7 @@ checker may rely only on results whose meaning is certain.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
@@ -17,59 +17,17 @@ import numpy.typing as npt
 from dscheck.common import aliases
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.consistency.counter_results import are_counter_values, may_be_wrong_values
+from dscheck.consistency.delete_results import drop_uncertain_deletes, interpret_deletes
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.functions import ResultKind
+from dscheck.specifications.key_value import KeyValue
+from dscheck.specifications.meanings import PUTS_AND_TAKES, declared_functions
 from dscheck.specifications.specification import Specification
 
-RESULT_KINDS: Final[Mapping[str, Mapping[str, ResultKind]]] = {
-    "register": {"write": ResultKind.ACKNOWLEDGEMENT},
-    "cas-register": {"write": ResultKind.ACKNOWLEDGEMENT, "cas": ResultKind.SUCCESS},
-    "counter": {
-        "add": ResultKind.ACKNOWLEDGEMENT,
-        "inc": ResultKind.ACKNOWLEDGEMENT,
-        "dec": ResultKind.ACKNOWLEDGEMENT,
-    },
-    "mutex": {"acquire": ResultKind.SUCCESS, "release": ResultKind.SUCCESS},
-    "lock": {"release": ResultKind.SUCCESS},
-    "owned-lock": {"release": ResultKind.SUCCESS},
-    "reentrant-lock": {"release": ResultKind.SUCCESS},
-    "queue": {"enqueue": ResultKind.ACKNOWLEDGEMENT},
-    "unordered-queue": {"enqueue": ResultKind.ACKNOWLEDGEMENT},
-    "total-queue": {"enqueue": ResultKind.ACKNOWLEDGEMENT},
-    "priority-queue": {"insert": ResultKind.ACKNOWLEDGEMENT},
-    "stack": {"push": ResultKind.ACKNOWLEDGEMENT},
-    "deque": {"push_front": ResultKind.ACKNOWLEDGEMENT, "push_back": ResultKind.ACKNOWLEDGEMENT},
-    "set": {"add": ResultKind.CHANGED, "remove": ResultKind.CHANGED, "contains": ResultKind.BOOLEAN},
-    "sorted-set": {"zadd": ResultKind.NUMBER, "zincrby": ResultKind.NUMBER, "zrem": ResultKind.NUMBER},
-    "append-list": {"append": ResultKind.ACKNOWLEDGEMENT},
-    "kv": {
-        "put": ResultKind.ACKNOWLEDGEMENT,
-        "append": ResultKind.ACKNOWLEDGEMENT,
-        "delete": ResultKind.CHANGED,
-    },
-    "bank": {"transfer": ResultKind.SUCCESS},
-    "rate-limiter": {"allow": ResultKind.BOOLEAN, "take": ResultKind.BOOLEAN},
-    "log": {
-        "send": ResultKind.NUMBER,
-        **dict.fromkeys(("assign", "subscribe", "seek", "commit"), ResultKind.ACKNOWLEDGEMENT),
-    },
-    "payments": {"pay": ResultKind.CHANGED},
-    "unique-ids": {},
-    "sequence": {},
-}
-"""By data type and function. The results of all other functions are observations of the state."""
-
-PUTS_AND_TAKES: Final = {
-    "queue": ("enqueue", "dequeue"),
-    "unordered-queue": ("enqueue", "dequeue"),
-    "total-queue": ("enqueue", "dequeue"),
-    "priority-queue": ("insert", "poll"),
-    "stack": ("push", "pop"),
-}
-"""The functions that insert and remove elements, by data type."""
+_OBSERVATIONS: Final = (ResultKind.VALUE, ResultKind.VALUE_OR_NIL, ResultKind.TOKEN)
 AMBIGUOUS: Final = ...
 """The meaning of a result that may denote either success or failure."""
 _REMEDIES: Final = {
@@ -83,18 +41,33 @@ _ACKNOWLEDGEMENTS: Final = frozenset({"ok", "done", "success", "succeeded", "sto
 _COUNTER_ADVICE: Final = "; if they are the new value, call the function add_and_get"
 
 
+def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
+    """Return the kind of each function's results, unless they are observations of the state."""
+    functions = declared_functions(model).values()
+    return {function.name: function.result for function in functions if function.result not in _OBSERVATIONS}
+
+
+RESULT_KINDS: Final = {name: list_result_kinds(name) for name in SPECIFICATIONS}
+"""The same for each built-in type."""
+
+
 def normalise_results(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
     """Replace the results of updates with true, false or nil; return the history and any warnings.
 
     Raises HistoryError for a result whose meaning is ambiguous.
     """
-    if type(specification) is not SPECIFICATIONS.get(specification.name):
+    kinds = list_result_kinds(specification)
+    if not kinds:
         return history, ()
-    kinds = RESULT_KINDS.get(specification.name, {})
+    datatype = "" if is_own(specification) else specification.name
+    is_open = (history.outcome == OK) & (history.result != NIL)
+    if datatype == "kv":
+        history, interpreted = interpret_deletes(history)
+        is_open[interpreted] = False
     result, warnings, left_out = history.result.copy(), [], []
     for function in history.functions:
-        rows = np.flatnonzero(history.calls(function) & (history.outcome == OK) & (result != NIL))
-        if function == "pay":
+        rows = np.flatnonzero(history.calls(function) & is_open)
+        if datatype == "payments" and function == "pay":
             receipts = (history.values.value(code) for code in result[rows].tolist())
             is_acknowledged = np.array([*map(_is_acknowledgement, receipts)], np.bool_)
             if are_receipts(history, rows[~is_acknowledged]):
@@ -109,7 +82,7 @@ def normalise_results(history: History, specification: Specification) -> tuple[H
             result[rows] = NIL  # SETNX returns 1 for success; fencing tokens would differ
         if function not in kinds or not len(rows):
             continue
-        if specification.name == "counter" and are_counter_values(history, rows):
+        if datatype == "counter" and are_counter_values(history, rows):
             continue
         echoes = _mark_echoes(history, rows, kinds[function])
         result[rows[echoes]] = NIL
@@ -127,16 +100,12 @@ def normalise_results(history: History, specification: Specification) -> tuple[H
         result[rows[~echoes]] = new_codes[inverse]
         unchecked = [value for value in values if not _is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
-            hint = _COUNTER_ADVICE if specification.name == "counter" else ""
-            hint = _describe_second_receipt(history, rows) if function == "pay" else hint
+            hint = _COUNTER_ADVICE if datatype == "counter" else ""
+            hint = _describe_second_receipt(history, rows) if datatype == "payments" else hint
             warnings.append(
                 f"results of {function}, such as {format_value(unchecked[0])}, are not checked{hint}"
             )
-            left_out.append(_describe_unchecked(history, specification.name, function, rows))
-        elif function == "delete" and False in meanings:
-            left_out.append(
-                Omission("results of delete", len(rows), "whether the key existed is not checked")
-            )
+            left_out.append(_describe_unchecked(history, datatype, function, rows))
     account = history.account + Account(left_out=tuple(left_out))
     return replace(history, result=result, account=account), tuple(warnings)
 
@@ -146,7 +115,7 @@ def _describe_unchecked(history: History, datatype: str, function: str, rows: Co
     suspicion = ""
     if datatype == "counter" and may_be_wrong_values(history, rows):
         suspicion = "they look like values of the counter, but not all of them fit"
-    elif function == "pay" and _are_unshared(history, rows):
+    elif datatype == "payments" and _are_unshared(history, rows):
         suspicion = _describe_second_receipt(history, rows).removeprefix("; ")
     elif datatype == "set" and _changes_too_often(history, function, rows):
         suspicion = f"if 1 means that the set changed, as for Redis, one {function} too many returned it"
@@ -154,7 +123,9 @@ def _describe_unchecked(history: History, datatype: str, function: str, rows: Co
         return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
     if not suspicion:
         return Omission(f"results of {function}", len(rows), "read as acknowledgements")
-    remedy = "record null if they only acknowledge the call" + _COUNTER_ADVICE * (datatype == "counter")
+    remedy = "record null if they only acknowledge the call" + (
+        _COUNTER_ADVICE if datatype == "counter" else ""
+    )
     return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
 
 
@@ -240,9 +211,9 @@ def treat_true_as_acknowledgement(
     `history` must come from `normalise_results`. Returns the new history and its warnings, or None if no
     function qualifies. The new account records that this may hide a violation.
     """
-    if type(specification) is not SPECIFICATIONS.get(specification.name):
-        return None
-    kinds = RESULT_KINDS.get(specification.name, {})
+    if type(specification) is KeyValue:
+        return drop_uncertain_deletes(history, _get_other_results(history, "delete"))
+    kinds = list_result_kinds(specification)
     true_code, false_codes = history.values.code(True), (history.values.code(False), 0)
     result, warnings, account = history.result.copy(), [], history.account
     for function in history.functions:
@@ -293,8 +264,7 @@ def is_falsifiable(history: History, specification: Specification) -> bool:
 
     `history` must come from `normalise_results`.
     """
-    is_built_in = type(specification) is SPECIFICATIONS.get(specification.name)
-    kinds = RESULT_KINDS.get(specification.name, {}) if is_built_in else {}
+    kinds = list_result_kinds(specification)
     blind_functions = {name for name, kind in kinds.items() if kind in _ALWAYS_SUCCESSFUL}
     blind_functions.update(specification.blind)
     numbers = [number for number, name in enumerate(history.functions) if name in blind_functions]

@@ -18,7 +18,7 @@ from dscheck.consistency.locks import has_tokens
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
-from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name, canonical
+from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
@@ -35,39 +35,20 @@ _BY_KINDS: Final = {
     "mixed-objects": set(MICRO_KINDS),
 }
 """The micro-operations of each transactional type. The first type that covers a history is chosen."""
-_BY_FUNCTIONS: Final = (
-    ("multi-register", {"txn"}),
-    ("cas-register", {"read", "write", "cas"}),
-    ("bank", {"read", "transfer", "total"}),
-    ("queue", {"enqueue", "dequeue", "peek"}),
-    ("priority-queue", {"insert", "poll", "peek"}),
-    ("stack", {"push", "pop", "peek"}),
-    ("deque", {"push_front", "push_back", "pop_front", "pop_back", "peek_front", "peek_back"}),
-    ("lock", {"acquire", "release"}),
-    ("append-list", {"append", "read"}),
-    ("set", {"add", "remove", "contains", "read"}),
-    ("counter", {"read", "add", "inc", "dec", "add_and_get", "get_and_add"}),
-    ("kv", {"get", "put", "append", "delete"}),
-    ("rate-limiter", {"allow", "take"}),
-    ("sorted-set", set(SPECIFICATIONS["sorted-set"].functions)),
-    (
-        "log",
-        {*SPECIFICATIONS["log"].functions, "subscribe", "seek", "txn", "crash", "debug-topic-partitions"},
-    ),
-    ("payments", {"pay", "read"}),
-    ("unique-ids", {"generate"}),
-    ("sequence", {"next", "read"}),
-)
-"""The functions of each data type.
-
-The first type that covers a history's functions and accepts its initial value is chosen.
-"""
+_KAFKA_FUNCTIONS: Final = {"subscribe", "seek", "txn", "crash", "debug-topic-partitions"}
+"""Jepsen's histories of a log have these too."""
 _NUMBERS: Final = (int, float, Decimal, Fraction)
 
 
-def fits_any_type(functions: Set[str]) -> bool:
-    """Whether some data type has all these functions."""
-    return any(functions <= supported for _, supported in _BY_FUNCTIONS)
+def list_fitting_types(functions: Set[str]) -> list[str]:
+    """Return the data types that have all these functions under these very names, the likeliest first."""
+    if functions == {"txn"}:
+        return ["multi-register"]
+    return [
+        name
+        for name in DETECTION_ORDER
+        if functions <= {*SPECIFICATIONS[name].functions, *(_KAFKA_FUNCTIONS if name == "log" else ())}
+    ]
 
 
 def detect(history: History) -> str:
@@ -100,7 +81,7 @@ def _detect_name(history: History) -> str:
             f"{history.name} has only peeks, whose results differ between a queue, a stack and a priority "
             f"queue: name one with {format_option('model')}"
         )
-    candidates = [name for name, functions in _BY_FUNCTIONS if used and used <= functions]
+    candidates = list_fitting_types(used) if used else []
     if candidates:
         return _disambiguate(
             history,

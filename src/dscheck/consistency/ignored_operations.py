@@ -14,13 +14,15 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.excused_reads import drop_excused_reads
-from dscheck.consistency.function_names import simplify_name
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated
 from dscheck.consistency.sessions.accesses import TRANSACTIONS
 from dscheck.histories.history import FAIL, INFO, History
 from dscheck.histories.values import NIL
+from dscheck.specifications.functions import simplify_name
+from dscheck.specifications.meanings import meanings
 
 Rows = npt.NDArray[np.bool_]
 Check = Callable[[History, Sequence[str]], list[LevelResult]]
@@ -35,9 +37,11 @@ _HARMLESS: Final = frozenset(
     }
 )
 """Functions that neither add, deliver nor remove data."""
-_READ_ONLY: Final = frozenset({"read", "get", "r", "finalread", "scan"})
-"""Functions that may show a violation, but explain none."""
-_REMEDY: Final = "rename the function to one of the data type, or remove its operations"
+_OTHER_READS: Final = frozenset({"finalread", "scan"})
+"""Reads that no data type declares."""
+_REMEDY: Final = (
+    "if it is a function of the data type under another name, use {}; otherwise remove its operations"
+)
 _EXCUSED_NOTE: Final = "Reads and elements that an operation without known steps may explain were left out."
 
 
@@ -85,7 +89,11 @@ def mark_blank_transactions(history: History) -> Rows:
 
 
 def _is_side_effect_free(function: str) -> bool:
-    return simplify_name(function) in _HARMLESS | _READ_ONLY
+    """Whether a function can explain no violation. A read may still show one."""
+    meaning = meanings([function]).get(function)
+    return simplify_name(function) in _HARMLESS | _OTHER_READS or (
+        meaning is not None and meaning.is_read_only
+    )
 
 
 def _confirm_violation(result: LevelResult, rechecked: LevelResult | None, reason: str) -> LevelResult:
@@ -109,11 +117,9 @@ def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
         if simplify_name(name) in _HARMLESS:
             omissions.append(Omission(subject, int(count), "no effect on the data"))
         else:
-            omissions.append(
-                Omission(
-                    subject, int(count), "not a function of the data type", _REMEDY, may_hide_violation=True
-                )
-            )
+            remedy = _REMEDY.format(format_option("functions", "OLD=NEW"))
+            reason = "not a function of the data type"
+            omissions.append(Omission(subject, int(count), reason, remedy, may_hide_violation=True))
     return omissions
 
 

@@ -2,38 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account, Guess
+from dscheck.common.account import Account, Guess, Omission
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, Codes
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
 
-_LOCK: Final = ("acquire", "release")
-_NO_ARGUMENT: Final[Mapping[str, tuple[str, ...]]] = {
-    **dict.fromkeys(
-        ("register", "cas-register", "counter", "set", "append-list", "bank", "payments"), ("read",)
-    ),
-    **dict.fromkeys(("mutex", "owned-lock", "reentrant-lock", "lock"), _LOCK),
-    **dict.fromkeys(("queue", "unordered-queue", "total-queue"), ("dequeue", "peek")),
-    "priority-queue": ("poll", "peek"),
-    "stack": ("pop", "peek"),
-    "deque": ("pop_front", "pop_back", "peek_front", "peek_back"),
-    "kv": ("get", "delete"),
-    "log": ("poll",),
-    "unique-ids": ("generate",),
-    "sequence": ("next", "read"),
-}
-"""Functions without an argument, by data type."""
-_OPTIONAL_ARGUMENT: Final = {"counter": ("inc", "dec")}
-"""Functions whose argument is a number, if there is one."""
+_NO_ARGUMENT: Final = (ArgumentKind.NONE, ArgumentKind.TOKEN)
+_SUMMARIES: Final = ("total", "zcard")
+"""Their types have lists as arguments, which no key can be split from."""
 _REMEDY: Final = "if it names an object, record it as `key`; otherwise leave it out"
 
 
@@ -44,11 +29,11 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     1]`. A single constant number, such as a timeout, is ignored. Raises HistoryError for any other unexpected
     argument.
     """
-    name = specification.name
-    if type(specification) is not SPECIFICATIONS.get(name) or history.micro is not None:
+    name, functions = specification.name, declared_functions(specification).values()
+    if not functions or history.micro is not None:
         return history, ()
-    takes_none = history.calls(*_NO_ARGUMENT.get(name, ()))
-    optional = history.calls(*_OPTIONAL_ARGUMENT.get(name, ()))
+    takes_none = history.calls(*(one.name for one in functions if one.argument in _NO_ARGUMENT))
+    optional = history.calls(*(one.name for one in functions if one.argument is ArgumentKind.AMOUNT))
     optional[optional] = _mark_strings(history, history.argument[optional])
     unexpected = (takes_none | optional) & (history.argument != NIL) & (history.argument != history.result)
     if name == "lock":
@@ -59,13 +44,16 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     if not unexpected.any():
         return history, ()
     codes = np.unique(history.argument[unexpected])
-    if len(codes) == 1 and codes[0] < COMPOUND and name != "kv":
-        return history, ()
     row = int(np.flatnonzero(unexpected)[0])
     function, example = (
         history.functions[history.function[row]],
         format_value(history.values.value(int(codes[0]))),
     )
+    if len(codes) == 1 and ((codes[0] < COMPOUND and name != "kv") or function in _SUMMARIES):
+        constant = Omission(
+            f"the argument of {function}", int(unexpected.sum()), f"always {example}", _REMEDY
+        )
+        return replace(history, account=history.account + Account(left_out=(constant,))), ()
     keys, arguments = _split_arguments(history, takes_none | optional)
     not_failed = history.outcome != FAIL
     fits = (

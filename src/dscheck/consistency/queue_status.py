@@ -12,9 +12,9 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.histories.history import FAIL, OK, History, renumber_positions
+from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 _STATUS_METHODS: Final = {"qsize", "empty", "full", "task_done", "join"}
-_QUEUES: Final = ({"enqueue", "dequeue"}, {"push", "pop"}, {"insert", "poll"})
 _OWN_QUEUE_METHODS: Final = {"put_nowait", "get_nowait"}
 _REMEDY: Final = "record true or false if it only tests the queue; otherwise use a specification that has it"
 
@@ -23,7 +23,7 @@ def drop_status_calls(history: History, specified: Collection[str] = ()) -> Hist
     """Leave these calls out of a queue's history, except those of the `specified` functions."""
     names = sorted(_STATUS_METHODS.intersection(history.functions).difference(specified))
     others = set(history.functions) - _STATUS_METHODS - _OWN_QUEUE_METHODS.intersection(specified)
-    is_queue = others and any(others <= functions for functions in _QUEUES)
+    is_queue = others and any(others <= set(pair) for pair in PUTS_AND_TAKES.values())
     if not names or not is_queue or history.micro is not None:
         return history
     dropped = history.calls(*names)

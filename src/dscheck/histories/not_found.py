@@ -17,20 +17,14 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.history import NEVER, OK, History, OtherReadings
 from dscheck.histories.values import Codes
 from dscheck.histories.watched_calls import WatchedCall, with_watched
+from dscheck.specifications.meanings import list_names, may_mean, select_names
 
-READS: Final = {
-    *("read", "get", "load", "dequeue", "pop", "peek", "poll", "pop_front", "pop_back", "receive", "consume"),
-    *("members", "elements", "shift", "peek_front", "peek_back"),
-}
-"""Functions that return nil if they find nothing."""
-READ_SYNONYMS: Final = {"fetch", "lookup", "find", "take", "deq", "popleft", "get_nowait"}
-"""Other common names of such functions."""
-LOOKUPS: Final = {"read", "get", "load", "fetch", "lookup", "find", "members", "elements"}
-"""The reads that remove nothing."""
+READS: Final = list_names(lambda function: function.may_find_nothing and function.value_is_result)
 ERROR: Final = "not-found"
 """The error text that format writers use for such a read."""
 RAISED: Final = "watch: "
@@ -46,6 +40,10 @@ _SERVER_MISSING: Final = re.compile(
 )
 _REASON: Final = "the error may mean that nothing was found"
 _REMEDY: Final = "if it does, record the read as ok with the value nil; if not, remove the error"
+_FIRST_WORD: Final = re.compile(r'[\[\s]*(?:"([^"]*)|:*([^\s,\]]*))')
+"""The word of an error that the option `outcomes` matches, as in the engine."""
+_DECLARABLE: Final = re.compile(r"[\w./-]{1,60}")
+_MAX_DECLARED: Final = 3
 _RAISED_REMEDY: Final = "pass the exceptions that mean this as `not_found=` to `watch`, or `()` if none does"
 
 
@@ -63,7 +61,7 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
     """
     if not len(rows):
         return history
-    is_read = history.calls(*READS, *READ_SYNONYMS)[rows]
+    is_read = history.calls(*select_names(history.functions, lambda one: one.may_find_nothing))[rows]
     texts = {code: str(history.values.value(code)).strip('"') for code in set(errors.tolist())}
     raised = {
         code: WatchedCall(error=texts.pop(code).removeprefix(RAISED))
@@ -75,19 +73,39 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
         history = with_watched(history, {row: raised[code] for row, code in pairs if code in raised})
     words = {code: text.strip('\t ":').lower() for code, text in texts.items()}
     missing = [code for code, word in words.items() if word != "nil" and is_not_found_error(word)]
-    rows = rows[is_read & np.isin(errors, missing)]
+    is_missing = is_read & np.isin(errors, missing)
+    rows = rows[is_missing]
     if not len(rows):
         return history
-    omission = count_omission(len(rows), "failed read", _REASON, remedy=_REMEDY, may_hide=True)
+    sources = [str(history.values.value(code)) for code in np.unique(errors[is_missing]).tolist()]
+    remedy = _suggest_remedy(sources)
+    omission = count_omission(len(rows), "failed read", _REASON, remedy=remedy, may_hide=True)
     readings = OtherReadings((omission,), (_with_successful(history, rows),))
     return with_account(replace(history, other_readings=readings), left_out=[omission], warn=False)
+
+
+def _suggest_remedy(errors: Sequence[str]) -> str:
+    """Name the option that declares these errors, if the word that it matches is their "not found" part."""
+    matches = filter(None, map(_FIRST_WORD.match, errors))
+    words = sorted({(match[1] or match[2] or "").strip().lower() for match in matches})
+    are_specific = all(_DECLARABLE.fullmatch(word) and is_not_found_error(word) for word in words)
+    if not are_specific or len(words) > _MAX_DECLARED:
+        return _REMEDY
+    absent = format_option("outcomes", ",".join(f"{word}=absent" for word in words))
+    return f"if it does, use {absent}; if not, write fail in place of absent"
+
+
+def is_plain_read(function: str) -> bool:
+    """Whether a function of this name may take no argument, and return nil if it finds nothing."""
+    return may_mean(function, lambda one: one.may_find_nothing and one.value_is_result)
 
 
 def is_named_like_a_read(function: str) -> bool:
     """Whether the name is that of a read, or starts with one as `get_item` and `readFile` do."""
     first, *others = re.split(r"[_-]|(?=[A-Z])", function.lstrip("_")[:1].lower() + function.lstrip("_")[1:])
     is_update = not {"and", "or"}.isdisjoint(map(str.lower, others))
-    return first in (*READS, *READ_SYNONYMS, "value", "retrieve", "download") and not is_update
+    starts_like_a_read = is_plain_read(first) or first in ("retrieve", "download")
+    return is_plain_read(function) or (starts_like_a_read and not is_update)
 
 
 def with_raised_reading(history: History, rows: Sequence[int]) -> History:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from enum import Enum
 from functools import cache
@@ -17,9 +17,11 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History, renumber_positions
-from dscheck.histories.not_found import LOOKUPS, READ_SYNONYMS, READS
 from dscheck.histories.values import NIL
 from dscheck.histories.watched_calls import Option, WatchedCall, iter_watched
+from dscheck.specifications import functions
+from dscheck.specifications.functions import ArgumentKind, Function
+from dscheck.specifications.meanings import select_names
 
 Rows = npt.NDArray[np.int64]
 
@@ -67,10 +69,6 @@ _NEEDS_PRESENCE: Final = {
     **dict.fromkeys(("xx", "if_exists", "prev_exist"), True),
 }
 """The conditions on a write, and whether the key must exist for it."""
-_PUTS: Final = ("put", "set", "write", "store")
-_UPDATES: Final = ("append", "add", "inc", "incr", "increment", "incrby", "dec", "decr", "decrement")
-_DELETES: Final = ("delete", "del", "remove")
-_INSERTS: Final = ("enqueue", "push", "insert")
 _REMEDY: Final = (
     "if it has none, pass its name as `ignore=` to `watch`; otherwise use a specification that takes it"
 )
@@ -152,9 +150,19 @@ def without_options(
     return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), excuses
 
 
+def _mark_calls(history: History, condition: Callable[[Function], bool]) -> npt.NDArray[np.bool_]:
+    return history.calls(*select_names(history.functions, condition))
+
+
+def _adds(function: Function) -> bool:
+    """Whether a call always stores its argument, or adds it to the value."""
+    added = (ArgumentKind.VALUE, ArgumentKind.TEXT, ArgumentKind.AMOUNT)
+    return function.effect is functions.Effect.WRITE and function.argument in added
+
+
 def _find_amounts(history: History) -> set[tuple[int, str]]:
     """Return the row and name of each numeric option of a call that adds something: it may say how much."""
-    adds = history.calls(*_UPDATES, *_INSERTS)
+    adds = _mark_calls(history, _adds) & ~_mark_calls(history, lambda one: one.overwrites)
     return {
         (row, name)
         for row, call in iter_watched(history)
@@ -169,8 +177,9 @@ def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray
     If a key is only written, read and deleted, an expiry excuses only the reads that found no written value.
     """
     excused = np.isin(history.key, list(excuses))
-    puts, reads = history.calls(*_PUTS), history.calls("read", "get", "load")
-    is_other = ~(puts | reads | history.calls(*_DELETES))
+    puts = _mark_calls(history, lambda one: one.overwrites)
+    reads = _mark_calls(history, lambda one: one.is_lookup)
+    is_other = ~(puts | reads | _mark_calls(history, lambda one: one.deletes_key))
     keys = {key for key, excuse in excuses.items() if excuse.is_expiry} - set(history.key[is_other].tolist())
     found_nothing = reads & ((history.result == NIL) | ~np.isin(history.result, history.argument[puts]))
     excused &= found_nothing | ~np.isin(history.key, list(keys))
@@ -194,10 +203,12 @@ def _resolve_outcomes(
     keys, rows_by_key = history.key.tolist(), defaultdict[int, list[int]](list)
     for row in np.flatnonzero(history.outcome != FAIL).tolist():
         rows_by_key[keys[row]].append(row)
-    changes_nothing = history.calls(*LOOKUPS)
+    changes_nothing = _mark_calls(history, lambda one: one.is_lookup)
     changes_nothing[[row for row, needs_presence in conditions.items() if needs_presence]] = True
-    masks = changes_nothing, history.calls(*_PUTS, *_UPDATES), history.calls(*_DELETES)
-    only_stores = history.calls(*_PUTS, *_INSERTS, *_DELETES, *READS, *READ_SYNONYMS)
+    deletes = _mark_calls(history, lambda one: one.deletes_key)
+    masks = changes_nothing, _mark_calls(history, _adds), deletes
+    only_stores = deletes | _mark_calls(history, lambda one: _adds(one) or one.may_find_nothing)
+    only_stores &= ~_mark_calls(history, lambda one: one.argument in (ArgumentKind.TEXT, ArgumentKind.AMOUNT))
     for key in {keys[row] for row in (*conditions, *defaults)}:
         rows = np.array(rows_by_key[key])
         may_exist, may_be_absent = _find_presence(history, rows, *masks, starts_empty=starts_empty)

@@ -9,16 +9,12 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.histories.formats.encoding import from_json
 from dscheck.histories.log_file import snapshot_json
-from dscheck.histories.not_found import READ_SYNONYMS, READS
+from dscheck.histories.not_found import is_plain_read
 from dscheck.histories.watched_calls import KEY, Option, WatchedCall
+from dscheck.specifications.functions import ArgumentKind, Effect, Function
+from dscheck.specifications.meanings import may_mean
 
-_READS: Final = READS | READ_SYNONYMS
-_KEYED: Final = {"get", "set", "put", "delete", "read", "write", "load", "store", "fetch", "lookup"}
-"""The functions whose first parameter may be a key under another name."""
 _KEY_NAMES: Final = {"name", "names", "keys", "k", "path"}
-_STANDARD: Final = _READS | _KEYED | {"enqueue", "push", "insert", "append", "add", "put_nowait", "cas"}
-"""The functions whose optional parameters are options, unless they are named like a value."""
-_COUNTING: Final = {"add", "inc", "incr", "increment", "dec", "decr", "decrement"}
 _VALUE_NAMES: Final = {
     *("value", "val", "v", "item", "element", "data", "obj", "message", "payload", "x", "index", "priority"),
     *("amount", "delta", "n", "by", "step", "count", "old", "new", "expected", "offset"),
@@ -59,16 +55,23 @@ class Parameters:
             parameters = list(inspect.signature(function).parameters.values())
         except ValueError:  # written in C, and without a signature
             parameters = []
-        self._name, self._ignored = name, ignored
+        takes_value = may_mean(name, _stores_argument)
+        self._is_read = is_plain_read(name)
+        self._is_keyed = name == "delete" or may_mean(name, lambda one: one.is_lookup or one.overwrites)
+        """Whether the first parameter may be a key under another name."""
+        self._is_standard = self._is_read or self._is_keyed or takes_value
+        """Whether the optional parameters are options, unless they are named like a value."""
+        self._counts = may_mean(name, lambda one: one.argument is ArgumentKind.AMOUNT)
+        self._compares = may_mean(name, lambda one: one.argument is ArgumentKind.OLD_AND_NEW)
+        self._ignored = ignored
         self._defaults = {one.name: one.default for one in parameters}
         self._positional = [one.name for one in parameters if one.kind <= one.VAR_POSITIONAL]
         self._variadic = next((one.name for one in parameters if one.kind is one.VAR_POSITIONAL), "")
         self._required = {one.name for one in parameters if one.default is one.empty}
         names = [one.name for one in parameters if one.name not in ("self", "cls")]
         operands = [one for one in names if one in self._required or one not in _OPTION_NAMES | _CONDITIONS]
-        takes_value = name in _STANDARD - _READS - {"delete"}
         first = next((name for name in self._positional if name in names), "")
-        may_be_key = name in _KEYED and first in _KEY_NAMES & self._required and len(operands) > takes_value
+        may_be_key = self._is_keyed and first in _KEY_NAMES & self._required and len(operands) > takes_value
         self._key = first if may_be_key and "key" not in names else "key"
         values = [one for one in operands if one != self._key]
         if takes_value and values and self._required.isdisjoint(values) and _VALUE_NAMES.isdisjoint(values):
@@ -99,21 +102,21 @@ class Parameters:
         return SplitCall(
             values[0] if len(values) == 1 else values or None,
             named.get(self._key),
-            named.get("default") if self._name in _READS else None,
+            named.get("default") if self._is_read else None,
             WatchedCall(() if is_plain else tuple(arguments), ignored, extras=self._list_extras(pairs)),
         )
 
     def _list_extras(self, pairs: Sequence[tuple[str, Any]]) -> tuple[str, ...]:
         """Return the parameters other than options that a built-in data type would misread in a call."""
         passed = [name for name, _ in pairs if self._is_value(name)]
-        if self._name in _COUNTING and not passed:  # it would count as 1
+        if self._counts and not passed:  # it would count as 1
             omitted = (name for name in self._defaults if name in _VALUE_NAMES)
             return tuple(
                 name for name in omitted if type(default := self._defaults[name]) is int and default != 1
             )
-        if self._name not in _STANDARD - {"cas"} or (self._variadic and self._name in _KEYED):
+        if not self._is_standard or self._compares or (self._variadic and self._is_keyed):
             return ()
-        extras = passed if self._name in _READS else passed[1:]
+        extras = passed if self._is_read else passed[1:]
         # The values of `*items` after the first have no name.
         names = (name or self._variadic for name in extras if name not in self._required - {self._variadic})
         return tuple(dict.fromkeys(filter(None, names)))
@@ -131,9 +134,14 @@ class Parameters:
 
     def _is_option(self, name: str) -> bool:
         if not name or name in self._required:
-            return name == "default" and self._name in _READS
-        is_standard_option = self._name in _STANDARD and name not in _VALUE_NAMES
+            return name == "default" and self._is_read
+        is_standard_option = self._is_standard and name not in _VALUE_NAMES
         return name in _OPTION_NAMES or name in self._ignored or is_standard_option
+
+
+def _stores_argument(function: Function) -> bool:
+    stored = (ArgumentKind.VALUE, ArgumentKind.TEXT, ArgumentKind.OLD_AND_NEW)
+    return function.effect is Effect.WRITE and function.argument in stored
 
 
 def _to_storable(value: Any) -> Any:

@@ -17,6 +17,7 @@ from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
 from dscheck.histories.files import CHUNK_BYTES
 from dscheck.histories.formats.draining import expand_drains
+from dscheck.histories.function_table import FUNCTION_TABLE
 from dscheck.histories.history import History
 from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
@@ -47,7 +48,7 @@ class PartitionMetadata:
             Its history, and a mask of the operations invoked at the instant at which their process became
                 free.
         """
-        columns = restore_records(self.tables, records, **self.conventions)
+        columns = restore_records(self.tables, records, FUNCTION_TABLE, **self.conventions)
         history = build_history(columns, path=Path(self.name), format=self.format, hints=dict(self.hints))
         notes = extract_notes(columns, history.values)
         if self.conventions["jepsen"]:

@@ -14,18 +14,18 @@ from queue import Full
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.histories.log_file import Json, snapshot_json
-from dscheck.histories.not_found import RAISED, READ_SYNONYMS, READS, is_named_like_a_read
+from dscheck.histories.not_found import RAISED, is_named_like_a_read, is_plain_read
 from dscheck.histories.parameters import Parameters
 from dscheck.histories.read_errors import ErrorTypes, list_not_found_types, may_mean_not_found
 from dscheck.histories.watched_calls import FIELD
+from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 if TYPE_CHECKING:
     from dscheck.histories.recorder import Call
 
 _MISSING: Final = object()
-_QUEUE_KINDS: Final = {"Lifo": ("push", "pop"), "Priority": ("insert", "poll")}
-"""The functions of the queues that have these words in their class names."""
-_READS: Final = READS | READ_SYNONYMS
+_QUEUE_KINDS: Final = {"Lifo": "stack", "Priority": "priority-queue"}
+"""The data types of the queues that have these words in their class names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,7 @@ def record_calls(function: Callable[..., Any], settings: WatchSettings, name: st
     name = name or function.__name__
     method = own_name if own_name not in (name, "put", "get") else ""
     parameters = Parameters(function, name, settings.ignored)
-    is_read = name in _READS
+    is_read = is_plain_read(name)
     not_found = list_not_found_types(name, settings.not_found) if is_read else ()
     not_found += (settings.not_found or ()) if is_named_like_a_read(name) else ()
     takes_marker = isinstance(getattr(function, "__self__", None), Mapping) and name == "get"
@@ -200,7 +200,7 @@ def _find_queue_functions(target: Any) -> Mapping[str, str]:
     ):
         return {}
     names = " ".join(base.__name__ for base in type(target).__mro__)
-    put, get = next((pair for kind, pair in _QUEUE_KINDS.items() if kind in names), ("enqueue", "dequeue"))
+    put, get = PUTS_AND_TAKES[next((one for word, one in _QUEUE_KINDS.items() if word in names), "queue")]
     return {"put": put, "put_nowait": put, "get": get, "get_nowait": get}
 
 

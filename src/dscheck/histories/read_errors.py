@@ -9,7 +9,8 @@ from asyncio import QueueEmpty
 from queue import Empty
 from typing import Any, Final
 
-from dscheck.histories.not_found import LOOKUPS, is_not_found_error
+from dscheck.histories.not_found import is_not_found_error
+from dscheck.specifications.meanings import may_mean
 
 ErrorTypes = tuple[type[BaseException], ...]
 
@@ -34,7 +35,8 @@ def list_not_found_types(function: str, declared: ErrorTypes | None) -> ErrorTyp
 
     The IndexError of a function such as `pop` means an empty sequence; that of a lookup is a fault.
     """
-    return (*_NOT_FOUND, *(() if function in LOOKUPS else (IndexError,)), *(declared or ()))
+    is_lookup = may_mean(function, lambda one: one.is_lookup)
+    return (*_NOT_FOUND, *(() if is_lookup else (IndexError,)), *(declared or ()))
 
 
 def may_mean_not_found(error: BaseException, key: Any, *, has_no_effect: bool) -> bool:

@@ -16,8 +16,8 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import WrongOption
+from dscheck.histories.function_table import FUNCTION_TABLE, FunctionTable
 from dscheck.histories.history import History
-from dscheck.histories.not_found import READ_SYNONYMS, READS
 
 Pairs = str | Mapping[Any, str] | None
 """A mapping, or its text form `old=new,old=new`."""
@@ -43,11 +43,11 @@ class Vocabulary:
     """The options that the reader has applied while parsing."""
     guesses: list[Guess] = field(default_factory=list)
 
-    def export_to_engine(self) -> tuple[list[tuple[str, str]], list[tuple[str, str]], list[str]]:
+    def export_to_engine(self) -> tuple[list[tuple[str, str]], list[tuple[str, str]], FunctionTable]:
         """Return the `vocabulary` argument of the engine's reader, which applies functions and outcomes."""
         self.applied |= {"functions", "outcomes"}
         self.guesses = [Guess(word, meaning, "--outcomes") for word, meaning in self.outcomes.items()]
-        return [*self.functions.items()], [*self.outcomes.items()], [*READS, *READ_SYNONYMS]
+        return [*self.functions.items()], [*self.outcomes.items()], FUNCTION_TABLE
 
     def finish(self, history: History) -> History:
         """Rename the functions unless the reader did, and enter the options in the account.

@@ -19,7 +19,7 @@ class AppendList(CollectionSpecification):
     """
 
     name = "append-list"
-    declarations = (writer("append"), reader("read"))
+    declarations = (writer("append"), reader("read", "r"))
 
     def step(self, state: Any, call: Call) -> Any:
         if call.function == "append":

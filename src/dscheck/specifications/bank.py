@@ -45,7 +45,7 @@ class Bank(Specification):
 
     name = "bank"
     declarations = (
-        reader("read"),
+        reader("read", "r"),
         writer("transfer", argument=ArgumentKind.TRANSFER, result=ResultKind.SUCCESS),
         Function("total", argument=ArgumentKind.NONE, result=ResultKind.VALUE, effect=Effect.READ),
     )

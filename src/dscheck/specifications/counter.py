@@ -40,7 +40,7 @@ class Counter(Specification):
 
     name = "counter"
     declarations = (
-        reader("read", "get", "value"),
+        reader("read", "r", "get", "value"),
         writer("add", "incr_by", argument=ArgumentKind.AMOUNT),
         writer("inc", "incr", "increment", argument=ArgumentKind.AMOUNT),
         writer("dec", "decr", "decrement", argument=ArgumentKind.AMOUNT),

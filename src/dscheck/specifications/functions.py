@@ -140,6 +140,26 @@ class Function:
     def is_read_only(self) -> bool:
         return self.effect in (Effect.READ, Effect.NONE)
 
+    @property
+    def is_lookup(self) -> bool:
+        """Whether it returns the whole value of a key."""
+        return self.name in ("read", "get") and self.effect is Effect.READ
+
+    @property
+    def overwrites(self) -> bool:
+        """Whether it replaces the value of a key."""
+        return self.blind and self.effect is Effect.WRITE
+
+    @property
+    def deletes_key(self) -> bool:
+        is_removal = self.effect is Effect.REMOVE and self.result is ResultKind.CHANGED
+        return is_removal and self.argument is ArgumentKind.NONE
+
+    @property
+    def takes_element(self) -> bool:
+        """Whether it removes an element and returns it."""
+        return self.effect is Effect.REMOVE and self.may_find_nothing
+
     def by_name(self) -> dict[str, Function]:
         """Return what its name and each synonym stand for. The function's `name` is the same in all."""
         named = {self.name: self}

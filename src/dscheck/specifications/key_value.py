@@ -7,7 +7,9 @@ from collections.abc import Collection, Hashable, Iterable
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.specifications.equality import same
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
+from dscheck.specifications.register import CAS, compare_and_set, validate_cas
 from dscheck.specifications.specification import (
     REFUSED,
     UNKNOWN,
@@ -18,12 +20,19 @@ from dscheck.specifications.specification import (
     format_literal,
 )
 
+EXISTED: Final = "existed"
+ABSENT: Final = "did not exist"
+REMOVED: Final = "removed the value"
+
 
 class KeyValue(Specification):
     """The value of one key.
 
-    `put` replaces it, `append` appends its argument to the string, and `delete` removes it; their results are
-    ignored. `get` returns the value, or None or "" if there is none.
+    `put` replaces it, and `append` appends its argument to the string; their results are ignored. `get`
+    returns the value, or None or "" if there is none. `cas` is as for `CasRegister`.
+
+    `delete` removes the value. Its result is ignored, because True may be a mere acknowledgement, unless it
+    is EXISTED, ABSENT or (REMOVED, value). `verify` translates recorded results to these.
     """
 
     name = "kv"
@@ -37,8 +46,8 @@ class KeyValue(Specification):
             argument=ArgumentKind.NONE,
             result=ResultKind.CHANGED,
             effect=Effect.REMOVE,
-            blind=True,
         ),
+        CAS,
     )
     none_is_a_state = True
 
@@ -58,22 +67,45 @@ class KeyValue(Specification):
                 )
             return ("" if state is None else state) + call.argument
         if call.function == "delete":
-            return None
+            return None if _allows_delete(state, call.result) else REFUSED
+        if call.function == "cas":
+            return compare_and_set(state, call)
         return state if call.returned(state) or (state is None and call.result == "") else REFUSED
 
     def restricted_to(self, functions: Collection[str], results: Iterable[tuple[Any, int]]) -> KeyValue:
-        return (
-            RestrictedKeyValue(self.beginning, (text for text, _ in results))
-            if "append" in functions
-            else self
-        )
+        if "append" not in functions or "cas" in functions:
+            return self
+        values = [value for value, _ in results]
+        return self if any(map(describes_key, values)) else RestrictedKeyValue(self.beginning, values)
 
     def validate_call(self, call: Call) -> str | None:
         is_valid = call.function != "append" or isinstance(call.argument, str)
-        return None if is_valid else describe_bad_argument(call, "a string")
+        return validate_cas(call) if is_valid else describe_bad_argument(call, "a string")
+
+    def is_pure(self, call: Call) -> bool:
+        return call.function in self.pure or (call.function == "cas" and call.result is False)
+
+    def is_blind(self, call: Call) -> bool:
+        is_plain_delete = call.function == "delete" and not describes_key(call.result)
+        return call.function in self.blind or (is_plain_delete and self.blind == KeyValue.blind)
 
     def describe(self, state: Any) -> str:
         return "nothing" if state is None else repr(state)
+
+
+def describes_key(result: Any) -> bool:
+    """Whether a delete with this result has observed the key."""
+    return result in (EXISTED, ABSENT) or (
+        isinstance(result, tuple) and len(result) == 2 and result[0] == REMOVED
+    )
+
+
+def _allows_delete(state: Any, result: Any) -> bool:
+    if not describes_key(result):
+        return True
+    if result == ABSENT:
+        return state in (None, "")
+    return state is not None if result == EXISTED else same(state, result[1])
 
 
 class _Unread(Sentinel):

@@ -7,7 +7,7 @@ from functools import cache
 from typing import Final
 
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical, is_own
-from dscheck.specifications.functions import Function, simplify_name
+from dscheck.specifications.functions import Effect, Function, simplify_name
 from dscheck.specifications.specification import Specification, find_declaring_class
 
 _TYPES: Final = tuple(dict.fromkeys((*DETECTION_ORDER, *SPECIFICATIONS)))
@@ -57,6 +57,16 @@ def possible_meanings(name: str) -> tuple[Function, ...]:
     return tuple(one for datatype in _TYPES for one in match_functions([name], datatype).values())
 
 
+def may_mean(name: str, condition: Callable[[Function], bool]) -> bool:
+    """Whether a name stands for a function with this condition in some built-in type."""
+    return any(map(condition, possible_meanings(name)))
+
+
+def select_names(names: Iterable[str], condition: Callable[[Function], bool]) -> list[str]:
+    """Return the names that satisfy `may_mean`."""
+    return [name for name in names if may_mean(name, condition)]
+
+
 def list_names(condition: Callable[[Function], bool], *, synonyms: bool = True) -> frozenset[str]:
     """Return the names, as declared, that stand for a function with this condition in some built-in type."""
     functions = (one for cls in SPECIFICATIONS.values() for one in cls.declarations)
@@ -87,3 +97,17 @@ def _index_by_any_name(functions: tuple[Function, ...]) -> dict[str, Function]:
 def _list_known_names() -> frozenset[str]:
     indexes = (_index_by_any_name(cls.declarations) for cls in SPECIFICATIONS.values())
     return frozenset(name for index in indexes for name in index)
+
+
+def _find_puts_and_takes() -> dict[str, tuple[str, str]]:
+    pairs = {}
+    for datatype, cls in SPECIFICATIONS.items():
+        puts = [function.name for function in cls.declarations if function.effect is Effect.WRITE]
+        takes = [function.name for function in cls.declarations if function.takes_element]
+        if len(puts) == len(takes) == 1:
+            pairs[datatype] = puts[0], takes[0]
+    return pairs
+
+
+PUTS_AND_TAKES: Final = _find_puts_and_takes()
+"""The types with one function that inserts an element and one that takes it, and these functions."""

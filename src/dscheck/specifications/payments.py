@@ -39,7 +39,7 @@ class Payments(Specification):
     name = "payments"
     declarations = (
         writer("pay", argument=ArgumentKind.ID_AND_AMOUNT, result=ResultKind.CHANGED),
-        reader("read"),
+        reader("read", "r"),
     )
 
     def __init__(self, initial: None = None) -> None:

@@ -53,19 +53,26 @@ class CasRegister(Register):
     declarations = (*Register.declarations, CAS)
 
     def step(self, state: Any, call: Call) -> Any:
-        if call.function != "cas":
-            return super().step(state, call)
-        old, new = call.argument
-        if not same(state, old):
-            return state if call.returned(False) else REFUSED
-        return REFUSED if call.result is False else new
+        return compare_and_set(state, call) if call.function == "cas" else super().step(state, call)
 
     def validate_call(self, call: Call) -> str | None:
-        is_pair = isinstance(call.argument, tuple) and len(call.argument) == 2
-        return None if call.function != "cas" or is_pair else describe_bad_argument(call, "[old, new]")
+        return validate_cas(call)
 
     def is_pure(self, call: Call) -> bool:
         return call.function == "read" or (call.function == "cas" and call.result is False)
+
+
+def compare_and_set(state: Any, call: Call) -> Any:
+    """Return the value after a `cas`, or REFUSED."""
+    old, new = call.argument
+    if not same(state, old):
+        return state if call.returned(False) else REFUSED
+    return REFUSED if call.result is False else new
+
+
+def validate_cas(call: Call) -> str | None:
+    is_pair = isinstance(call.argument, tuple) and len(call.argument) == 2
+    return None if call.function != "cas" or is_pair else describe_bad_argument(call, "[old, new]")
 
 
 class MultiRegister(Specification):

@@ -22,7 +22,7 @@ class Set(CollectionSpecification):
 
     name = "set"
     declarations = (
-        writer("add", "insert", "write", "broadcast", result=ResultKind.CHANGED),
+        writer("add", "insert", "write", "w", "broadcast", result=ResultKind.CHANGED),
         Function(
             "remove",
             ("delete", "discard"),
@@ -33,7 +33,7 @@ class Set(CollectionSpecification):
         Function(
             "contains", ("has",), argument=ArgumentKind.VALUE, result=ResultKind.BOOLEAN, effect=Effect.READ
         ),
-        reader("read", "members", "elements"),
+        reader("read", "r", "members", "elements"),
     )
     ordered = False
     distinct = True

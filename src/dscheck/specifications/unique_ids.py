@@ -72,7 +72,7 @@ class Sequence(Specification):
         Function(
             "next", ("next_val",), argument=ArgumentKind.NONE, result=ResultKind.VALUE, effect=Effect.UPDATE
         ),
-        reader("read"),
+        reader("read", "r"),
     )
     pure = ()  # a read raises the lower bound of later numbers
     none_is_a_state = True

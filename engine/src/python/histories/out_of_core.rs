@@ -2,7 +2,7 @@
 
 use crate::histories::out_of_core::{self, PartitionKey};
 use crate::histories::{convert_set_reads, drop_echoes, split_keys};
-use crate::python::histories::reader::{columns_to_dict, to_python_error};
+use crate::python::histories::reader::{FunctionTable, columns_to_dict, to_python_error};
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use std::path::PathBuf;
@@ -64,22 +64,24 @@ fn cut_records(py: Python<'_>, records: &[u8], blind: Vec<u16>, pure: Vec<u16>) 
 
 /// Converts records back to columns, with the same normalisation as the history that they came from.
 #[pyfunction]
-#[pyo3(signature = (metadata, records, *, jepsen, exact, paired, is_set))]
+#[pyo3(signature = (metadata, records, functions, *, jepsen, exact, paired, is_set))]
 fn restore_records<'py>(
     py: Python<'py>,
     metadata: &[u8],
     records: &[u8],
+    functions: FunctionTable,
     jepsen: bool,
     exact: bool,
     paired: bool,
     is_set: bool,
 ) -> PyResult<Bound<'py, PyDict>> {
     let (mut columns, back_to_back) = py.detach(|| out_of_core::restore(metadata, records));
+    let declared = functions.into();
     if paired {
-        split_keys(&mut columns, true).map_err(to_python_error)?;
+        split_keys(&mut columns, true, &declared).map_err(to_python_error)?;
     }
     if !exact {
-        drop_echoes(&mut columns, jepsen);
+        drop_echoes(&mut columns, jepsen, &declared);
     }
     if is_set {
         convert_set_reads(&mut columns);

@@ -2,8 +2,8 @@
 
 use crate::histories::out_of_core::{Drain, restore};
 use crate::histories::{
-    Columns, FormatOptions, Layout, Meaning, Order, ReadError, StreamReader, Vocabulary,
-    convert_micro_op_sets, convert_set_reads, drop_echoes, split_keys,
+    Columns, DeclaredFunctions, FormatOptions, Layout, Meaning, Names, Order, ReadError, StreamReader,
+    Vocabulary, convert_micro_op_sets, convert_set_reads, drop_echoes, split_keys,
 };
 use crate::python::histories::shared_column::SharedColumn;
 use crate::python::interrupts::check_memory;
@@ -22,13 +22,38 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
 /// Once this much unparsed input is buffered, the memory check allows for the copies that parsing makes.
 const LARGE_BUFFER_BYTES: usize = 1 << 26;
 
-/// The new names of functions, the meanings of outcomes, and the functions that read.
-type VocabularyTuple = (Vec<(String, String)>, Vec<(String, String)>, Vec<String>);
+/// The new names of functions, the meanings of outcomes, and the declared functions.
+type VocabularyTuple = (Vec<(String, String)>, Vec<(String, String)>, FunctionTable);
 
-fn to_vocabulary((functions, outcomes, reads): VocabularyTuple) -> PyResult<Vocabulary> {
+/// `dscheck.histories.function_table.FunctionTable`.
+#[derive(FromPyObject)]
+pub(super) struct FunctionTable {
+    without_argument: Vec<String>,
+    comparing: Vec<String>,
+    finding: Vec<String>,
+    deleting: Vec<String>,
+    jepsen_reads: Vec<String>,
+    echoing: Vec<String>,
+}
+
+impl From<FunctionTable> for DeclaredFunctions {
+    fn from(table: FunctionTable) -> Self {
+        Self {
+            without_argument: Names(table.without_argument),
+            comparing: Names(table.comparing),
+            finding: Names(table.finding),
+            deleting: Names(table.deleting),
+            jepsen_reads: table.jepsen_reads,
+            echoing: table.echoing,
+        }
+    }
+}
+
+fn to_vocabulary((functions, outcomes, table): VocabularyTuple) -> PyResult<Vocabulary> {
     let outcomes = outcomes.into_iter().map(|(word, name)| Some((word, Meaning::parse(&name)?)));
     let invalid = || PyValueError::new_err("an outcome means ok, fail, unknown or absent");
-    Ok(Vocabulary { functions, outcomes: outcomes.collect::<Option<_>>().ok_or_else(invalid)?, reads })
+    let outcomes = outcomes.collect::<Option<_>>().ok_or_else(invalid)?;
+    Ok(Vocabulary { functions, outcomes, declared: table.into() })
 }
 
 /// Counts the line feeds of a chunk, if all lines that begin in it are blank or begin an object.
@@ -118,15 +143,16 @@ impl Reader {
         let work = move || {
             let is_tagged = stream.has_key_tuples;
             let long_names = stream.recorder.long_names;
+            let declared = &stream.options.vocabulary.declared;
             let mut columns = stream.recorder.finish()?;
             let skipped = std::mem::take(&mut columns.skipped);
             if let Some(sample) = sample {
                 columns = Columns { warnings: columns.warnings, ..sample };
             }
-            let paired = jepsen && split_keys(&mut columns, is_tagged)?;
+            let paired = jepsen && split_keys(&mut columns, is_tagged, declared)?;
             let mut is_set = false;
             if !exact {
-                drop_echoes(&mut columns, jepsen);
+                drop_echoes(&mut columns, jepsen, declared);
                 is_set = convert_set_reads(&mut columns);
                 convert_micro_op_sets(&mut columns);
             }

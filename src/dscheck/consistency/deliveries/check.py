@@ -21,13 +21,13 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.acknowledgements import PUTS_AND_TAKES
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.deliveries.records import mark_log_operations, mark_polls
 from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
 from dscheck.consistency.sessions.findings import Finding
 from dscheck.histories.history import History
+from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}
 LEVELS: Final = ("exactly-once", *IMPLICATIONS["exactly-once"], "in-order")

@@ -11,7 +11,6 @@ from collections.abc import Iterable
 import numpy as np
 
 from dscheck.common.formatting import plural
-from dscheck.consistency.acknowledgements import PUTS_AND_TAKES
 from dscheck.consistency.initial_values import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.linearizability.near_linear.datatype import cite
@@ -20,6 +19,7 @@ from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.sessions.findings import Finding
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 
 class QueueChecker:

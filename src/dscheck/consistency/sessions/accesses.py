@@ -22,16 +22,18 @@ import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.initial_values import strip_initial_elements
-from dscheck.histories.history import APPEND, DELETE, FAIL, INFO, NEVER, OK, READ, WRITE, History
+from dscheck.histories.history import APPEND, DELETE, FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, WRITE, History
 from dscheck.histories.values import COMPOUND, LIST, NIL
+from dscheck.specifications.meanings import declared_functions
 
 IntArray = npt.NDArray[np.int64]
 
-READS: Final = frozenset({"read", "get", "r"})
-"""Names of the functions that read one key."""
-WRITES: Final = frozenset({"write", "put", "w", "append", "delete"})
-"""Names of the functions that write one key."""
+_FUNCTIONS: Final = (*declared_functions("register").values(), *declared_functions("kv").values())
 CAS: Final = "cas"
+READS: Final = frozenset({MICRO_KINDS[READ], *(one.name for one in _FUNCTIONS if one.is_read_only)})
+"""Names of the functions that read one key."""
+WRITES: Final = frozenset({MICRO_KINDS[WRITE], *(one.name for one in _FUNCTIONS)} - READS - {CAS})
+"""Names of the functions that write one key."""
 TRANSACTIONS: Final = frozenset({"txn", "transaction", "t"})
 
 # Flags of an access; they must match the engine's.

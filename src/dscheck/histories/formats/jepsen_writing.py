@@ -3,27 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import get_stop_action
+from dscheck.histories.function_table import FUNCTION_TABLE
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
 from dscheck.histories.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.not_found import ERROR, find_not_found_rows
 from dscheck.histories.values import NIL
-
-WITHOUT_ARGUMENT: Final = ("read", "dequeue", "pop", "peek", "get")
-"""Functions that Jepsen's workloads call without an argument. Keep in sync with the engine's list."""
-ECHOING: Final = (
-    *("write", "cas", "put", "append", "delete", "enqueue", "push", "push_front", "push_back", "insert"),
-    *("add", "remove", "inc", "dec", "transfer", "release"),
-)
-"""Functions whose completion repeats the argument in place of a result.
-
-Keep in sync with the engine's list.
-"""
 
 Fields = dict[str, str]
 Encode = Callable[[Any], str]
@@ -70,7 +60,7 @@ def _encode_value(history: History, row: int, phase: str, encode: Encode, keywor
     argument = history.values.value(int(history.argument[row]))
     if phase == "ok":
         result = history.values.value(int(history.result[row]))
-        is_echoing = history.functions[history.function[row]] in ECHOING
+        is_echoing = history.functions[history.function[row]] in FUNCTION_TABLE.echoing
         repeats = result is None and is_echoing and not isinstance(argument, bool)
         return encode(argument if repeats else result)
     return encode(argument)
@@ -124,10 +114,9 @@ def _check_representable(history: History) -> None:
     same = (history.process[before] == history.process[after]) & (history.outcome[before] != INFO)
     if (same & (history.returned[before] > history.invoked[after])).any():
         problem = "a process invokes an operation in the same nanosecond in which its previous one returned"
-    is_argumentless = np.array([name in WITHOUT_ARGUMENT for name in history.functions])[history.function]
-    if (history.argument[is_argumentless] != NIL).any():
-        problem = f"Jepsen's formats allow no argument for {', '.join(WITHOUT_ARGUMENT)}"
-    is_echoing = np.array([name in ECHOING for name in history.functions])[history.function]
+    if (history.argument[history.calls(*FUNCTION_TABLE.jepsen_reads)] != NIL).any():
+        problem = f"Jepsen's formats allow no argument for {', '.join(FUNCTION_TABLE.jepsen_reads)}"
+    is_echoing = history.calls(*FUNCTION_TABLE.echoing)
     echo = (
         is_echoing & (history.result == history.argument) & (history.result != NIL) & (history.outcome == OK)
     )

@@ -10,10 +10,11 @@ import numpy.typing as npt
 from dscheck.histories.history import READ, SCAN, History
 from dscheck.histories.statistics.measures import KeyLoad, Load
 from dscheck.histories.values import NIL
+from dscheck.specifications.functions import Effect
+from dscheck.specifications.meanings import meanings
 
 TOP_KEY_COUNT: Final = 15
 """The number of keys that are listed individually."""
-_READS: Final = ("read", "get", "peek", "contains")
 
 
 def measure_load(history: History) -> Load | None:
@@ -36,8 +37,9 @@ def measure_load(history: History) -> Load | None:
 def _list_accesses(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.bool_]]:
     """Return the key of each access, and a mask of the accesses that are reads."""
     has_key = history.key != NIL
-    is_read_function = np.array([name in _READS for name in history.functions], bool)
-    keys, is_read = history.key[has_key], is_read_function[history.function[has_key]]
+    functions = meanings(history.functions, str(history.hints.get("datatype", "")))
+    reads = history.calls(*(name for name, function in functions.items() if function.effect is Effect.READ))
+    keys, is_read = history.key[has_key], reads[has_key]
     if history.micro is not None:
         is_read_step = np.isin(history.micro.kind, (READ, SCAN))
         keys, is_read = np.concatenate([keys, history.micro.key]), np.concatenate([is_read, is_read_step])

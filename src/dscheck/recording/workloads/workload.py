@@ -16,10 +16,14 @@ from dscheck.common import aliases
 from dscheck.histories.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.systems.system import Session
+from dscheck.specifications.meanings import list_names
 
 _FILL_BATCH_ROWS: Final = 4_000
 _MAX_ERROR_CHARS: Final = 500
-_READ_ONLY_FUNCTIONS: Final = ("read", "poll", "zrange")
+_READ_ONLY_FUNCTIONS: Final = list_names(
+    lambda one: one.may_find_nothing and not one.takes_element, synonyms=False
+)
+"""They write nothing to the database: the position of a log's consumer is kept by the client."""
 _STEP_NAMES: Final = {"r": "read", "w": "write"}
 _CType = TypeVar("_CType", bound=c_int64 | Structure)
 

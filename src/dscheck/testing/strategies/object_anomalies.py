@@ -6,11 +6,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from typing import Final
 
-from dscheck.consistency.acknowledgements import RESULT_KINDS
+from dscheck.consistency.acknowledgements import list_result_kinds
 from dscheck.histories.history import FAIL
+from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
 from dscheck.testing.strategies.configurations import ConfigurationSet
-from dscheck.testing.strategies.requests import WITHOUT_ARGUMENT
+from dscheck.testing.strategies.requests import takes_no_argument
 from dscheck.testing.strategies.simulation import NORMAL, Handling, Request, Simulation
 
 _STALE: Final = Handling(effects=0, is_stale=True)
@@ -46,7 +47,9 @@ def inject_anomaly(
     specification: Specification, datatype: str, anomaly: str, requests: Sequence[Request], first: int
 ) -> Simulation | None:
     """Return a simulation with one observably mishandled request, or None. Tries `requests[first]` first."""
-    updates = RESULT_KINDS.get(datatype, specification.functions)
+    model = specification if declared_functions(specification) else datatype
+    is_declared = declared_functions(model) and "txn" not in specification.functions
+    updates = list_result_kinds(model) if is_declared else specification.functions
     for index in (number % len(requests) for number in range(first, first + len(requests))):
         handling = ANOMALOUS_HANDLINGS[anomaly][requests[index].function not in updates]
         if handling is not None:
@@ -100,7 +103,7 @@ def _generate_probes(
         yield Request("txn", tuple(("r", key, None) for key in keys), handling=handling)
         return
     for name in specification.functions:
-        if name in WITHOUT_ARGUMENT:
+        if takes_no_argument(specification, name):
             yield Request(name, None, mishandled.key, handling=handling)
     yield from (
         Request(request.function, request.argument, mishandled.key, handling=handling)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import count, product
 from typing import Any, Final
@@ -10,6 +11,9 @@ from hypothesis import strategies as st
 
 from dscheck.common.errors import DscheckError
 from dscheck.histories.history import INFO
+from dscheck.specifications.catalogue import DETECTION_ORDER
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
 from dscheck.testing.strategies.simulation import NORMAL, VALID_HANDLINGS, Handling, Request
 
@@ -25,25 +29,26 @@ _TRANSFERS: Final = st.sampled_from(
     [(*accounts, amount) for amount in (1, 2, 3) for accounts in ("ab", "ba")]
 )
 
-WITHOUT_ARGUMENT: Final = (
-    *("read", "get", "delete", "total", "acquire", "release", "zcard", "generate", "next"),
-    *("dequeue", "poll", "assign", "subscribe", "seek", "commit"),
-    *("pop", "pop_front", "pop_back", "peek", "peek_front", "peek_back"),
-)
-ARGUMENTS: Final[Arguments] = {
-    **dict.fromkeys(WITHOUT_ARGUMENT, st.none()),
-    **dict.fromkeys(("write", "send", "enqueue", "insert", "push", "push_front", "push_back"), _VALUES),
-    **dict.fromkeys(("add", "remove", "contains"), _VALUES),
-    **dict.fromkeys(("inc", "dec", "add_and_get", "get_and_add"), _AMOUNTS),
-    **dict.fromkeys(("put", "append", "zrem", "zscore", "zrank", "zrevrank"), _NAMES),
-    **dict.fromkeys(("zadd", "zincrby"), st.tuples(_NAMES, _AMOUNTS)),
-    **dict.fromkeys(("zrange", "zrevrange"), _INDEX_RANGES),
-    **dict.fromkeys(("allow", "take"), _TIMESTAMPS_NS),
-    "cas": st.tuples(_VALUES, _VALUES),
-    "transfer": _TRANSFERS,
-    "pay": st.sampled_from([("a", 2), ("b", 3), ("c", 5)]),
+_NONE: Final = st.none()
+_STRATEGIES: Final[Mapping[ArgumentKind, st.SearchStrategy[Any]]] = {
+    **dict.fromkeys((ArgumentKind.NONE, ArgumentKind.TOKEN, ArgumentKind.IGNORED), _NONE),
+    ArgumentKind.VALUE: _VALUES,
+    ArgumentKind.TEXT: _NAMES,
+    ArgumentKind.AMOUNT: _AMOUNTS,
+    ArgumentKind.OLD_AND_NEW: st.tuples(_VALUES, _VALUES),
+    ArgumentKind.MEMBER_AND_SCORE: st.tuples(_NAMES, _AMOUNTS),
+    ArgumentKind.START_AND_STOP: _INDEX_RANGES,
+    ArgumentKind.ID_AND_AMOUNT: st.sampled_from([("a", 2), ("b", 3), ("c", 5)]),
+    ArgumentKind.TRANSFER: _TRANSFERS,
+    ArgumentKind.TIME: _TIMESTAMPS_NS,
 }
 """The domains are small so that operations often conflict."""
+_TEXT_STRATEGIES: Final = {
+    **_STRATEGIES,
+    ArgumentKind.VALUE: _NAMES,
+    ArgumentKind.OLD_AND_NEW: st.tuples(_NAMES, _NAMES),
+}
+"""For data types whose values are strings."""
 
 
 _MAX_INDETERMINATE: Final = 3
@@ -99,12 +104,30 @@ def normalize_requests(requests: Iterable[Request]) -> list[Request]:
     return normalized
 
 
+def _list_strategies(model: str | Specification) -> Arguments:
+    """Return a strategy for the argument of each declared function, other than a transaction."""
+    kinds = {name: function.argument for name, function in declared_functions(model).items()}
+    has_text = ArgumentKind.TEXT in kinds.values() or ArgumentKind.MEMBER_AND_SCORE in kinds.values()
+    by_kind = _TEXT_STRATEGIES if has_text else _STRATEGIES
+    return {name: by_kind[kind] for name, kind in kinds.items() if kind in by_kind}
+
+
+_BY_NAME: Final = ChainMap(
+    *(dict(_list_strategies(name)) for name in ("cas-register", "kv", *DETECTION_ORDER))
+)
+"""For a user's specification that only lists the names of its functions."""
+
+
+def takes_no_argument(specification: Specification, function: str) -> bool:
+    return (_list_strategies(specification) or _BY_NAME).get(function) is _NONE
+
+
 def _resolve_arguments(specification: Specification, user_arguments: Arguments) -> Arguments:
     """Return an argument strategy for each function of a specification: the user's, or else the built-in.
 
     Raises DscheckError if a function has neither.
     """
-    strategies = {**ARGUMENTS, **user_arguments}
+    strategies = {**_BY_NAME, **_list_strategies(specification), **user_arguments}
     missing = [name for name in specification.functions if name not in strategies]
     if missing:
         raise DscheckError(

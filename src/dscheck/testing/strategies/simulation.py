@@ -6,10 +6,11 @@ from collections.abc import Iterable, Sequence
 from copy import copy
 from typing import Any, Final, NamedTuple
 
-from dscheck.consistency.acknowledgements import RESULT_KINDS, ResultKind
+from dscheck.consistency.acknowledgements import list_result_kinds
 from dscheck.consistency.datatypes import TRANSACTIONS
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.history import FAIL, INFO, OK, History
+from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.specification import UNKNOWN, Call, Specification
 from dscheck.testing.strategies.configurations import ConfigurationSet
 from dscheck.testing.strategies.results import Response, list_responses
@@ -66,7 +67,7 @@ class SimulatedOperation(NamedTuple):
     def to_call(self, specification: Specification) -> Call:
         """Return the call as a checker sees it. True from an update may be a mere acknowledgement."""
         function, argument = self.request.function, self.request.argument
-        is_change = RESULT_KINDS.get(specification.name, {}).get(function) is ResultKind.CHANGED
+        is_change = list_result_kinds(specification).get(function) is ResultKind.CHANGED
         result = None if is_change and self.result is True else self.result
         return Call(
             function, argument, result if self.request.handling.outcome == OK else UNKNOWN, self.process

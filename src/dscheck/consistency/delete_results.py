@@ -1,0 +1,81 @@
+"""The results of a key-value store's `delete`, which may say whether the key existed."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from dataclasses import replace
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.account import Account, Guess, Omission
+from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.not_found import is_not_found_error
+from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.key_value import ABSENT, EXISTED, REMOVED, describes_key
+
+_GUESS: Final = Guess("results of delete", "whether the key existed")
+"""Made for results other than true and false: 0 may also be an exit status, and a value a revision."""
+
+
+def interpret_deletes(history: History) -> tuple[History, Codes]:
+    """Give the results that say whether the key existed the form that `KeyValue` checks.
+
+    Returns the history, and the rows of these results.
+    """
+    rows = np.flatnonzero(history.calls("delete") & (history.outcome == OK) & (history.result != NIL))
+    if not len(rows):
+        return history, rows
+    codes, inverse = np.unique(history.result[rows], return_inverse=True)
+    values = [history.values.value(code) for code in codes.tolist()]
+    if all(map(describes_key, values)):
+        return history, rows
+    is_written = np.isin(codes, history.argument[history.outcome != FAIL])
+    meanings = [_interpret(value) for value in values]
+    if None in meanings and 2 * is_written[inverse].sum() > len(rows):
+        meanings = [_interpret(value) if isinstance(value, bool) else (REMOVED, value) for value in values]
+    elif None in meanings and not any(isinstance(value, bool | str) for value in values):
+        return history, rows[:0]  # 0 and 1 are no counts beside other numbers
+    new_codes = np.array([history.values.code(meaning) for meaning in meanings], np.int64)[inverse]
+    rows, result = rows[new_codes != NIL], history.result.copy()
+    result[rows] = new_codes[new_codes != NIL]
+    is_guess = any(
+        meaning and not isinstance(value, bool) for value, meaning in zip(values, meanings, strict=True)
+    )
+    account = history.account + Account(guesses=(_GUESS,) if is_guess else ())
+    return replace(history, result=result, account=account), rows
+
+
+def _interpret(value: Any) -> str | None:
+    if isinstance(value, int) and value in (0, 1):
+        return EXISTED if value else ABSENT
+    word = value.lower() if isinstance(value, str) and not value.isdigit() else ""
+    if word in ("deleted", "removed"):
+        return EXISTED
+    return ABSENT if word and is_not_found_error(word) else None
+
+
+def drop_uncertain_deletes(
+    history: History, elsewhere: Container[Any]
+) -> tuple[History, tuple[str, ...]] | None:
+    """Return the history without the results of deletes and a warning, unless their meaning is certain.
+
+    It is certain if they are true and false, and some delete returned false.
+
+    Args:
+        elsewhere: examples of their results in other partitions.
+    """
+    rows = history.calls("delete") & (history.outcome == OK) & (history.result != NIL)
+    has_absent = ABSENT in elsewhere or (history.result[rows] == history.values.code(ABSENT)).any()
+    if not rows.any() or (has_absent and _GUESS not in history.account.guesses):
+        return None
+    doubt = Omission(
+        "results of delete",
+        int(rows.sum()),
+        "they are a violation if they say whether the key existed",
+        "record true and false for that, or null if they only acknowledge the call",
+        may_hide_violation=True,
+    )
+    account = history.account + Account(left_out=(doubt,))
+    lenient = replace(history, result=np.where(rows, NIL, history.result), account=account)
+    return lenient, ("the results of delete are read as mere acknowledgements",)
