@@ -75,11 +75,13 @@ if TYPE_CHECKING:
     from dscheck.consistency.verify import verify
     from dscheck.histories.building import Builder
     from dscheck.histories.history import History
+    from dscheck.histories.mappings.fields import fields_of, parse_value
+    from dscheck.histories.mappings.notation import Invoke, Op, Return, mapping
     from dscheck.histories.reading import read
     from dscheck.histories.recorder import Recorder
     from dscheck.specifications.specification import Specification
     from dscheck.trace_validation.follow import follow
-    from dscheck.trace_validation.readings import Reading, Start, mapping
+    from dscheck.trace_validation.readings import Reading, Start
     from dscheck.trace_validation.result import Validation
 
 __all__ = [
@@ -89,15 +91,18 @@ __all__ = [
     "DscheckError",
     "HiddenState",
     "History",
+    "Invoke",
     "Message",
     "Model",
     "ModelError",
     "MutationReport",
     "Node",
+    "Op",
     "Proof",
     "Reading",
     "Recorder",
     "Result",
+    "Return",
     "Specification",
     "Start",
     "Validation",
@@ -121,6 +126,7 @@ __all__ = [
     "every_step",
     "explore",
     "fail",
+    "fields_of",
     "follow",
     "invoke",
     "leads_to",
@@ -130,6 +136,7 @@ __all__ = [
     "mutant",
     "mutate",
     "param",
+    "parse_value",
     "prove",
     "read",
     "receive",
@@ -164,7 +171,9 @@ _MODULE_OF = {
     "retrace": "dscheck.checker.traces.replay",
     "follow": "dscheck.trace_validation.follow",
     "Validation": "dscheck.trace_validation.result",
-    **dict.fromkeys(("Reading", "Start", "mapping"), "dscheck.trace_validation.readings"),
+    **dict.fromkeys(("Reading", "Start"), "dscheck.trace_validation.readings"),
+    **dict.fromkeys(("Invoke", "Op", "Return", "mapping"), "dscheck.histories.mappings.notation"),
+    **dict.fromkeys(("fields_of", "parse_value"), "dscheck.histories.mappings.fields"),
     "History": "dscheck.histories.history",
     "Recorder": "dscheck.histories.recorder",
     "read": "dscheck.histories.reading",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
@@ -27,12 +26,9 @@ from dscheck.cli.options import allow_vacuous, integer_parser, strict_option
 from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.cli.progress import format_search_progress, progress_line, progress_option
 from dscheck.cli.text_options import text_options
-from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration
-from dscheck.common.importing import import_file
-from dscheck.common.spelling import suggest
+from dscheck.histories.mappings.notation import load_mapping, split_reference
 from dscheck.trace_validation.follow import follow as follow_model
-from dscheck.trace_validation.readings import LogError, get_options
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
 from dscheck.trace_validation.result import Validation
 
@@ -134,25 +130,11 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
 
 def _load_mapping(reference: str) -> Callable[..., Any]:
     """Return the function that `FILE:NAME` names, or else the file's marked or only public function."""
-    location, _, name = reference.partition(".py:")
-    path = Path(f"{location}.py" if name else reference)
-    if path.suffix != ".py":
+    if split_reference(reference)[0].suffix != ".py":
         raise click.BadParameter(
             f"{reference} is not a Python file, such as ./mapping.py", param_hint="--mapping"
         )
-    module = import_file(path, f"dscheck_mapping_{path.stem}")
-    functions = {name: value for name, value in vars(module).items() if inspect.isfunction(value)}
-    if name:
-        if name not in functions:
-            raise DscheckError(f"{path} has no function {name}. {suggest(name, functions)}")
-        return functions[name]
-    own = [one for name, one in functions.items() if one.__module__ == module.__name__ and name[0] != "_"]
-    candidates = [one for one in functions.values() if get_options(one)] or own
-    if len(candidates) != 1:
-        raise LogError(
-            f"{path} must have exactly one function marked @mapping; or choose one with {path}:NAME"
-        )
-    return candidates[0]
+    return load_mapping(reference)
 
 
 def _format_progress(counters: Mapping[str, float]) -> str:

@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.console import show
+from dscheck.cli.drafting import with_draft_option
 from dscheck.cli.help_sections import option
 from dscheck.cli.text_options import text_options
 from dscheck.common import option_names
@@ -17,6 +18,7 @@ from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption
 from dscheck.histories.history import History
+from dscheck.histories.mappings.notation import load_mapping
 from dscheck.histories.reading import formats, read
 from dscheck.histories.vocabulary import DECIMALS
 
@@ -24,7 +26,8 @@ _SECTION: Final = "Input"
 
 
 def reading_options(command: Callable[..., Any], *, format_flag: str = "--format") -> Callable[..., Any]:
-    """Add the options of `read_history` to a command."""
+    """Add the options of `read_history` to a command, and `--draft-mapping`, which replaces its work."""
+    command = with_draft_option(command, _SECTION)
     for add in (
         text_options(_SECTION),
         option(
@@ -76,6 +79,13 @@ def reading_options(command: Callable[..., Any], *, format_flag: str = "--format
         ),
         option(
             _SECTION,
+            "--mapping",
+            metavar="FILE",
+            callback=_load_mapping,
+            help="Python file with a function that translates the records of any log to operations.",
+        ),
+        option(
+            _SECTION,
             "format",
             format_flag,
             metavar="NAME",
@@ -120,6 +130,11 @@ def options_as_flags(format_flag: str) -> Iterator[None]:
             yield
     except WrongOption as error:
         raise click.UsageError(str(error)) from error
+
+
+def _load_mapping(_: click.Context, __: click.Parameter, reference: str | None) -> Callable[..., Any] | None:
+    """Import the mapping before the outputs are checked, so that none can replace its file."""
+    return None if reference is None else load_mapping(reference)
 
 
 def _parse_columns(_: click.Context, __: click.Parameter, text: str | None) -> dict[str, str] | None:

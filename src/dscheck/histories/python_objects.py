@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from copy import deepcopy
 from dataclasses import fields, is_dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -13,7 +14,9 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats import native
 from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import History
+from dscheck.histories.mappings.notation import MappingSource
 from dscheck.histories.reading import Source, read
+from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.vocabulary import use_vocabulary
 
 _NAME: Final = "the history"
@@ -30,7 +33,7 @@ def to_history(source: History | Source | Iterable[Any], **options: Any) -> Hist
     An operation is a dict, dataclass or named tuple with the fields of docs/reference/history-format.md, or a
     tuple `(process, f, argument, result, call, return)` whose trailing fields may be omitted. If no operation
     has timing fields, the operations are sequential. `options` are those of `read`; for anything but files
-    there is only `functions`.
+    there is only `functions`. With `mapping`, the items are its records instead.
 
     Raises:
         HistoryError: the history is invalid. The error's line is the operation's number.
@@ -44,14 +47,27 @@ def to_history(source: History | Source | Iterable[Any], **options: Any) -> Hist
         items = list(source)
         if items and all(isinstance(item, str | os.PathLike) for item in items):
             return read(items, **options)
+        if (mapping := options.pop("mapping", None)) is not None:
+            return _read_records(items, mapping, options)
         return _with_options(lambda: _build_from_operations(items), options)
     raise TypeError(
         f"{source!r:.80} is not a history; pass a file, a list of operations, or the result of read()"
     )
 
 
-def _with_options(build: Callable[[], History], options: Mapping[str, Any]) -> History:
-    if others := sorted(options.keys() - {"functions"}):
+def _read_records(records: list[Any], mapping: MappingSource, options: Mapping[str, Any]) -> History:
+    from dscheck.histories.mappings.reading import read_mapped  # slow to import
+
+    sources = {Path(_NAME): deepcopy(records)}  # `fields_of` changes the records
+    return _with_options(
+        lambda: read_mapped(mapping, sources, ReadOptions()), options, ("functions", "outcomes", "ignore")
+    )
+
+
+def _with_options(
+    build: Callable[[], History], options: Mapping[str, Any], allowed: Collection[str] = ("functions",)
+) -> History:
+    if others := sorted(options.keys() - allowed):
         raise TypeError(f"unexpected keyword argument {others[0]!r} for a history that is not a file")
     with use_vocabulary(**options) as vocabulary:
         return vocabulary.finish(build())

@@ -20,6 +20,7 @@ from dscheck.histories.files import as_regular_files, is_stream, open_stream, re
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
+from dscheck.histories.mappings.notation import MappingSource
 from dscheck.histories.normalize.archives import has_archive_magic
 from dscheck.histories.normalize.folders import (
     extract_archives,
@@ -28,7 +29,9 @@ from dscheck.histories.normalize.folders import (
     split_history_files,
 )
 from dscheck.histories.normalize.stage import Stage
+from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.size_limits import size_limits
+from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import Names, Pairs, use_vocabulary
 
@@ -107,6 +110,7 @@ def read(
     source: Source | Sequence[Source],
     format: str | None = None,
     *,
+    mapping: MappingSource | None = None,
     max_line: int | None = None,
     max_size: int | None = None,
     functions: Pairs = None,
@@ -123,6 +127,8 @@ def read(
         source: a file, several files of one history, a folder or archive of such files, or "-" for standard
             input. Compression is detected, and a pipe is copied to a temporary file first.
         format: the name of a format (see `formats`). By default it is detected from the content.
+        mapping: a function from a record of the files to operations, or the Python file that has it. See
+            `dscheck.mapping`.
         max_line: the limit on the bytes of a line (default: 1 GiB).
         max_size: the limit on the decompressed bytes of a file (default: 1 GiB or 100 times its stored size,
             whichever is more).
@@ -149,12 +155,45 @@ def read(
         as_regular_files(_list_sources(source)) as regular,
         extract_archives(regular) as sources,
     ):
+        if mapping is not None:
+            from dscheck.histories.mappings.reading import read_mapped  # slow to import
+
+            files = {path: path for path in list_files(sources)}
+            read_options = build_read_options(encoding, ignore_lines, format=format, **options)
+            return vocabulary.finish(read_mapped(mapping, files, read_options))
         with stage.activate():
             paths, others = _select_files(sources)
             with _explain_python_dicts(paths[0]):
                 history = stage.read(paths, partial(_read_files, paths, format, options))
             left_out = list(report_skipped_files(others, paths[0], _score_file))
         return vocabulary.finish(with_account(with_workload(history, paths[0]), left_out=left_out))
+
+
+@contextmanager
+def open_files(source: Source | Sequence[Source]) -> Iterator[list[Path]]:
+    """Yield the files of a source as regular files, with its folders and archives expanded."""
+    with as_regular_files(_list_sources(source)) as regular, extract_archives(regular) as sources:
+        yield list_files(sources)
+
+
+def build_read_options(
+    encoding: str | None = None,
+    ignore_lines: str | None = None,
+    truncated: bool | None = None,
+    table: str | None = None,
+    **others: Any,
+) -> ReadOptions:
+    """Return the options for reading the records of a mapping. Raises WrongOption for any other option."""
+    if unused := [name for name, value in others.items() if value is not None]:
+        raise WrongOption("a mapping says how its records are read", fix=f"omit {{{unused[0]}=}}")
+    if encoding is not None:
+        check_encoding(encoding)
+    try:
+        ignored = None if ignore_lines is None else re.compile(ignore_lines)
+    except (re.error, RecursionError, OverflowError) as error:
+        problem = f"{ignore_lines!r} is not a regular expression: {error}"
+        raise WrongOption(problem, fix="correct {ignore_lines=}") from None  # noqa: RUF027
+    return ReadOptions(encoding, ignored, bool(truncated), table=table)
 
 
 @contextmanager

@@ -16,9 +16,10 @@ from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import last_user_frame
+from dscheck.histories.mappings.notation import get_options
 from dscheck.trace_validation.default_mapping import DefaultMapping
 from dscheck.trace_validation.matching import describe, describe_record
-from dscheck.trace_validation.readings import LogError, Reading, Start, get_options
+from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.saved_trace import TraceRecord, read_trace_record
 from dscheck.trace_validation.state import Location
 from dscheck.trace_validation.steps import get_step_name

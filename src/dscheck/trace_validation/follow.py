@@ -18,6 +18,7 @@ from dscheck.common.limits import enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.spelling import suggest
 from dscheck.histories.files import STANDARD_INPUT, as_regular_files
+from dscheck.histories.mappings.notation import MappingOptions, get_options
 from dscheck.histories.normalize.folders import extract_archives, list_files
 from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.size_limits import size_limits
@@ -27,7 +28,6 @@ from dscheck.trace_validation.follower import follow_logs
 from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS
 from dscheck.trace_validation.logs import Log, explain_deep_records
 from dscheck.trace_validation.matching import abridge, quote
-from dscheck.trace_validation.readings import MappingOptions, get_options
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, Request
 from dscheck.trace_validation.steps import describe_unknown_step, list_step_names
 

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, TypeVar, overload
+from typing import Any
 
 from dscheck.common.errors import DscheckError
 
-F = TypeVar("F", bound=Callable[..., Any])
 Facts = Mapping[str, Any]
-
-_OPTIONS: Final = "_dscheck_mapping"
 
 
 class LogError(DscheckError):
@@ -67,42 +64,3 @@ class Start:
 
     def __init__(self, **params: Any) -> None:
         self.params = params
-
-
-@dataclass(frozen=True, slots=True)
-class MappingOptions:
-    """What a mapping declares about its logs."""
-
-    hidden: tuple[str, ...] = ()
-    complete_sends: bool = False
-
-
-@overload
-def mapping(function: F, /) -> F: ...
-@overload
-def mapping(*, hidden: Iterable[str] = (), complete_sends: bool = False) -> Callable[[F], F]: ...
-def mapping(function: Any = None, /, *, hidden: Iterable[str] = (), complete_sends: bool = False) -> Any:
-    """Mark the function that maps a record of a log to its possible readings.
-
-    It is a method of the model or a function beside it, and takes the model, the record, and optionally a
-    dict in which it may keep notes between records. It returns a `Reading`, a list of alternatives, `[]` to
-    pass over the record, or a `Start`. None means that the record is unknown, which is an error.
-
-    Args:
-        function: The function.
-        hidden: The names of the steps that the log does not show; "receive" stands for all handlers.
-        complete_sends: Whether the log shows every message that is sent, so that a missing one is a mismatch.
-    """
-    options = MappingOptions((hidden,) if isinstance(hidden, str) else tuple(hidden), complete_sends)
-
-    def mark(marked: F) -> F:
-        setattr(marked, _OPTIONS, options)
-        return marked
-
-    return mark if function is None else mark(function)
-
-
-def get_options(function: object) -> MappingOptions | None:
-    """Return the options of a function that is marked @mapping; None for any other object."""
-    options = getattr(function, "__dict__", {}).get(_OPTIONS)
-    return options if isinstance(options, MappingOptions) else None

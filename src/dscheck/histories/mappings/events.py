@@ -1,0 +1,121 @@
+"""Pair the invocations that a mapping returned with their returns."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Hashable, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.mappings.notation import Invoke, Op, Return
+
+Item = Op | Invoke | Return
+
+
+class Pairing(NamedTuple):
+    """Whole operations, and the indices of the items that each was made from."""
+
+    operations: list[Op]
+    first: list[int]
+    last: list[int]
+    is_timed: bool
+    """If not, the times of the operations are the indices of their items."""
+
+
+def pair_events(items: Sequence[Item], lines: Sequence[int]) -> Pairing:
+    """Join each invocation with its return. One that never returns has an unknown outcome.
+
+    Raises HistoryError, with the line, if the events do not fit together.
+    """
+    is_timed = _check_times(items, lines)
+    returns = _match_returns(items, lines)
+    pairing = Pairing([], [], [], is_timed)
+    for index, item in enumerate(items):
+        if isinstance(item, Return):
+            continue
+        last = returns.get(index, index)
+        operation = item if isinstance(item, Op) else _join(item, items[last])
+        if not is_timed:
+            has_returned = last != index or isinstance(item, Op)
+            operation = replace(
+                operation, invoked=index, returned=last if has_returned else None, duration=None
+            )
+        pairing.operations.append(operation)
+        pairing.first.append(index)
+        pairing.last.append(last)
+    return pairing
+
+
+def _check_times(items: Sequence[Item], lines: Sequence[int]) -> bool:
+    """Return whether the items have times. Raises HistoryError if only some have."""
+    is_timed = [
+        (item.invoked, item.returned) != (None, None) if isinstance(item, Op) else item.time is not None
+        for item in items
+    ]
+    if any(is_timed) and not all(is_timed):
+        index = is_timed.index(False)
+        problem = f"the {type(items[index]).__name__} has no time, but others do"
+        raise HistoryError(problem, line=lines[index], fix="give a time to all of them, or to none")
+    return is_timed[0]
+
+
+def _match_returns(items: Sequence[Item], lines: Sequence[int]) -> dict[int, int]:
+    """Return the index of each invocation's return.
+
+    Events with ids may come in any order. Each process may number its own calls.
+    """
+    events = [(index, item) for index, item in enumerate(items) if not isinstance(item, Op)]
+    by_process = all(item.process is not None for _, item in events)
+    pending: defaultdict[Hashable, deque[int]] = defaultdict(deque)
+    returns: dict[int, int] = {}
+    for index, item in sorted(events, key=lambda event: event[1].id is None or type(event[1]) is Return):
+        if item.id is None and item.process is None:
+            problem = f"the {type(item).__name__} has neither an id nor a process"
+            raise HistoryError(problem, line=lines[index], fix="give one, to pair invocations with returns")
+        caller = f"process {item.process}" if item.id is None else f"call {item.id}"
+        calls = pending[str(item.process) if by_process or item.id is None else None, str(item.id)]
+        if isinstance(item, Return):
+            if not calls:
+                fix = "if the log begins after the call, return [] for this record"
+                raise HistoryError(f"{caller} returns without an invocation", line=lines[index], fix=fix)
+            returns[calls.popleft()] = index
+        elif calls and item.id is None:
+            problem = f"{caller} already has a pending operation, from line {lines[calls[0]]:,}"
+            fix = 'if calls may overlap, give each an id; if it timed out, add Return(outcome="unknown")'
+            raise HistoryError(problem, line=lines[index], fix=fix)
+        else:
+            calls.append(index)
+    _check_reused_ids(items, lines, returns)
+    return returns
+
+
+def _check_reused_ids(items: Sequence[Item], lines: Sequence[int], returns: dict[int, int]) -> None:
+    """Raise HistoryError if an id is used again while it is pending, since either call may have returned."""
+    previous: dict[Hashable, int] = {}
+    for index, item in enumerate(items):
+        if isinstance(item, Invoke) and item.id is not None:
+            earlier = previous.get(caller := (str(item.process), str(item.id)))
+            if earlier is not None and not earlier < returns.get(earlier, index) < index:
+                problem = f"call {item.id} was already invoked on line {lines[earlier]:,}"
+                raise HistoryError(problem, line=lines[index], fix="give each attempt an id of its own")
+            previous[caller] = index
+
+
+def _join(call: Invoke, end: Item) -> Op:
+    operation = Op(
+        call.function,
+        call.argument,
+        process=call.process,
+        key=call.key,
+        invoked=call.time,
+        final=call.final,
+        micro=call.micro,
+    )
+    if isinstance(end, Return):
+        operation.result, operation.outcome, operation.error = end.result, end.outcome, end.error
+        operation.returned = end.time
+        operation.micro = call.micro if end.micro is None else end.micro
+    else:
+        operation.outcome = "unknown"
+    return operation

@@ -1,0 +1,266 @@
+"""The records that a mapping receives. They note which fields it reads, so that the others can be listed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import lru_cache, partial
+from itertools import chain
+from typing import Any, Final
+
+from dscheck.common.account import Omission
+from dscheck.histories.accounting import count_omission
+from dscheck.histories.formats.columns import cells
+from dscheck.histories.mappings.splitting import split_fields
+from dscheck.histories.sources.column import MISSING, Column
+
+FieldPath = tuple[Any, ...]
+"""The names that lead to a nested field."""
+
+_CONTAINERS: Final = frozenset((dict, list))
+_MAX_NESTED_FIELDS: Final = 64
+"""An object with more names than this is one value, such as a table of balances."""
+_TEXT: Final = "text"
+_MAX_FIELDS: Final = 500
+_MAX_DEPTH: Final = 8
+
+
+@dataclass(slots=True)
+class Usage:
+    """The fields that were read at one place in the records. The items of a list share one."""
+
+    read: set[Any] = field(default_factory=set)
+    nested: dict[Any, Usage] = field(default_factory=dict)
+
+    def enter(self, name: Any) -> Usage:
+        """Return the usage of the fields nested in one field."""
+        if name not in self.nested:
+            self.nested[name] = Usage()
+        return self.nested[name]
+
+
+class Record(dict[Any, Any]):
+    """A dict that notes the fields that are read."""
+
+    __slots__ = ("original", "usage")
+    original: dict[Any, Any]
+    usage: Usage
+
+    def __getitem__(self, name: Any) -> Any:
+        value = dict.__getitem__(self, name)
+        if type(value) in _CONTAINERS:
+            self[name] = value = track(value, self.usage.enter(name))
+        self.usage.read.add(name)
+        return value
+
+    def get(self, name: Any, default: Any = None) -> Any:
+        self.usage.read.add(name)
+        value = dict.get(self, name, default)
+        return self[name] if type(value) in _CONTAINERS and value is not default else value
+
+    def __contains__(self, name: object) -> bool:
+        self.usage.read.add(name)
+        return dict.__contains__(self, name)
+
+    def __iter__(self) -> Iterator[Any]:
+        """Overriding this makes `dict(record)` and `**record` use `__getitem__`."""
+        return dict.__iter__(self)
+
+    def pop(self, name: Any, *default: Any) -> Any:
+        self.get(name)
+        return dict.pop(self, name, *default)
+
+    def copy(self) -> dict[Any, Any]:
+        return {name: self[name] for name in self}
+
+    def items(self) -> Any:
+        return self.copy().items()
+
+    def values(self) -> Any:
+        return self.copy().values()
+
+
+class _Items(list[Any]):
+    """A list whose objects are records."""
+
+    __slots__ = ("original", "usage")
+    original: list[Any]
+    usage: Usage
+
+
+_COMPOUNDS: Final = frozenset((Record, _Items, dict, list, tuple))
+
+
+def track(value: Any, usage: Usage) -> Any:
+    """Return a copy of a dict or list that notes in `usage` which fields are read."""
+    tracked: Record | _Items
+    if type(value) is dict:
+        tracked = Record(value)
+    elif type(value) is list:
+        tracked = _Items([track(item, usage) if type(item) in _CONTAINERS else item for item in value])
+    else:
+        return value
+    tracked.original, tracked.usage = value, usage
+    return tracked
+
+
+def read_whole(values: Iterable[Any]) -> None:
+    """Note all fields of the records in these values as read, since they have become values of a history."""
+    values = list(values)
+    if not _COMPOUNDS.isdisjoint(map(type, values)):
+        compounds = [value for value in values if type(value) in _COMPOUNDS]
+        read_whole(chain.from_iterable(one.values() if isinstance(one, dict) else one for one in compounds))
+
+
+class UnreadFields:
+    """The cells of the fields that a mapping has not read so far, with one cell for each record."""
+
+    def __init__(self) -> None:
+        self.usage = Usage()
+        self._count = 0
+        self._parts: dict[FieldPath, dict[int, Column]] = {}
+        """For each field, its cells by the index of their first record."""
+        self._dropped: set[FieldPath] = set()
+        self._is_logfmt = False
+
+    def add(self, records: Sequence[Any], *, is_logfmt: bool = False) -> None:
+        """Add the next records, after the mapping has been applied to them.
+
+        A logfmt record has its pairs twice: as fields, and in its `text`. Only the former are listed.
+        """
+        self._is_logfmt |= is_logfmt
+        for record in records if is_logfmt else ():
+            words = record[_TEXT]
+            if isinstance(words, str):
+                words = split_fields(prefix) if (prefix := _strip_pairs(words)) else {}
+            record[_TEXT] = {name: word for name, word in words.items() if name not in record}
+        for path, column in _iter_unread(records, self.usage, ()):
+            if path in self._parts or len(self._parts) < _MAX_FIELDS:
+                self._parts.setdefault(path, {})[self._count] = Column.of(column())
+            else:
+                self._dropped.add(path)
+        self._count += len(records)
+
+    def to_columns(self) -> dict[str, Column]:
+        """Return the fields that were read in no record, by names such as `request.size`."""
+        return {
+            ".".join(map(str, path)): self._concatenate(parts)
+            for path, parts in self._parts.items()
+            if not self._was_read(path)
+        }
+
+    @property
+    def omission(self) -> Omission:
+        """The fields beyond the limit, whose cells were not kept."""
+        count = sum(not self._was_read(path) for path in self._dropped)
+        remedy = "remove the fields that do not matter from the log"
+        return count_omission(count, "more field", "too many to examine", remedy=remedy, may_hide=True)
+
+    def _concatenate(self, parts: Mapping[int, Column]) -> Column:
+        columns, end = [], 0
+        for start, part in parts.items():
+            columns += [Column.repeat(MISSING, start - end), part]
+            end = start + len(part)
+        return Column.concatenate([*columns, Column.repeat(MISSING, self._count - end)])
+
+    def _was_read(self, path: FieldPath) -> bool:
+        usage = self.usage
+        if self._is_logfmt and (_TEXT in usage.read or path[0] in usage.nested.get(_TEXT, Usage()).read):
+            return True
+        for name in path[:-1]:
+            usage = usage.nested.get(name) or Usage()
+        return path[-1] in usage.read or path[-1] in usage.nested
+
+
+def _iter_unread(
+    records: Sequence[Any], usage: Usage, path: FieldPath
+) -> Iterator[tuple[FieldPath, Callable[[], list[Any]]]]:
+    """Yield the path of each field that was not read, and a function that returns its cells."""
+    objects = [record if type(record) is dict else _merge_objects(record) for record in records]
+    for name in dict.fromkeys(chain.from_iterable(objects)):
+        if name in usage.read and name not in usage.nested:
+            continue
+        list_cells = partial(_list_cells, objects, name)
+        if name in usage.nested:
+            yield from _iter_unread(list_cells(), usage.nested[name], (*path, name))
+        elif len(path) < _MAX_DEPTH and _is_group_of_fields(objects, name):
+            yield from _iter_unread(list_cells(), Usage(), (*path, name))
+        else:
+            yield (*path, name), list_cells
+
+
+def _strip_pairs(text: str) -> str:
+    return text.partition("=")[0].rpartition(" ")[0]
+
+
+def _list_cells(objects: Sequence[dict[Any, Any]], name: Any) -> list[Any]:
+    return [one.get(name, MISSING) for one in objects]
+
+
+def _merge_objects(value: Any) -> dict[Any, Any]:
+    """Return the fields of the objects in a list. One with several values has them all."""
+    if type(value) is not list:
+        return {}
+    merged: dict[Any, list[Any]] = {}
+    for item in value:
+        for name, cell in item.items() if type(item) is dict else ():
+            merged.setdefault(name, []).append(cell)
+    return {name: found[0] if len(found) == 1 else found for name, found in merged.items()}
+
+
+def _is_group_of_fields(objects: Sequence[dict[Any, Any]], name: Any) -> bool:
+    if type(next(one[name] for one in objects if name in one)) not in (dict, type(None)):
+        return False
+    column = _list_cells(objects, name)
+    kinds = set(map(type, column)) - {type(None), type(MISSING)}
+    if kinds != {dict}:
+        return False
+    return len(set(chain.from_iterable(filter(None, column)))) <= _MAX_NESTED_FIELDS
+
+
+def fields_of(record: Any, name: Any, pattern: str | re.Pattern[str] | None = None) -> dict[Any, Any]:
+    """Split one field of a record into fields of its own. Those that the mapping never reads are listed.
+
+    Args:
+        record: a record, or an object or list in it.
+        name: the field, or the index in a list. If the record lacks it, the result is empty.
+        pattern: a regular expression to search the text for. The fields are its named groups that matched.
+
+    Returns:
+        Without a pattern: the fields of a JSON object, also in a string; the pairs of a list such as
+        `[{"key": "op", "value": "get"}]`; the segments of a URL's path by index, with the parameters of its
+        query; or else the words of a text by index, with its `name=value` pairs. Quotes and square brackets
+        enclose one word.
+    """
+    original = getattr(record, "original", record)
+    value = original.get(name) if isinstance(original, Mapping) else original[name]
+    if type(value) is dict and pattern is None:
+        return dict(value) if original is record else record[name]
+    if isinstance(record, Record):
+        value = dict.get(record, name)  # the original has the fields of an earlier call
+    if pattern is None:
+        found = split_fields(value)
+    else:
+        match = re.search(pattern, "" if value is None else str(value))
+        found = (
+            {group: text for group, text in match.groupdict().items() if text is not None} if match else {}
+        )
+    if original is record:
+        return found
+    if found:
+        original[name] = found
+    usage = record.usage.enter(name) if isinstance(record, Record) else record.usage
+    tracked: Record = track(found, usage)
+    return tracked
+
+
+def parse_value(text: Any) -> Any:
+    """Parse a text as a cell of a table: a number, a Boolean, JSON, None for "" or null, or else the text.
+
+    Anything but a string is returned as it is.
+    """
+    return _parse_text(text) if isinstance(text, str) else text
+
+
+_parse_text: Final = lru_cache(maxsize=1 << 12)(cells.parse_value)

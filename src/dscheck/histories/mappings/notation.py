@@ -1,0 +1,191 @@
+"""The decorator of mappings, and the types with which a mapping describes the records of a history."""
+
+from __future__ import annotations
+
+import inspect
+import os
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import KW_ONLY, dataclass
+from pathlib import Path
+from typing import Any, Final, TypeVar, overload
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.importing import import_file
+from dscheck.common.spelling import suggest
+
+F = TypeVar("F", bound=Callable[..., Any])
+MappingSource = Callable[..., Any] | str | os.PathLike[str]
+"""A mapping, or its file as `FILE` or `FILE:NAME`."""
+Steps = Sequence[tuple[str, Any, Any]]
+"""The micro-operations of a transaction, each as (kind, key, value)."""
+
+TIME_UNITS: Final = ("s", "ms", "us", "ns")
+_OPTIONS: Final = "_dscheck_mapping"
+
+
+@dataclass(slots=True)
+class Op:
+    """A whole operation. Its values are taken as they are: None is nil, and "7" is not 7.
+
+    Give any two of `invoked`, `returned` and `duration`, or none if the log has no times.
+    """
+
+    function: str
+    argument: Any = ...
+    result: Any = ...
+    """Left out, it is not known. None means that a read found nothing."""
+    _: KW_ONLY
+    value: Any = ...
+    """The result if the function has one, such as `get`, and otherwise the argument."""
+    process: Hashable = None
+    key: Any = None
+    outcome: Any = None
+    """"ok", "fail", "unknown", "absent", or a status such as 404. By default it is ok if it returned."""
+    error: Any = None
+    """The error message or code, if any. Unless it shows more, the outcome is unknown."""
+    invoked: Any = None
+    returned: Any = None
+    duration: Any = None
+    final: bool = False
+    """Whether it is a final read: one that was taken after the system had healed."""
+    micro: Steps | None = None
+    transaction: Hashable = None
+    """The id of the transaction of which it is one step."""
+
+
+@dataclass(slots=True)
+class Invoke:
+    """The invocation of an operation. A `Return` with its `id`, or else its `process`, completes it."""
+
+    function: str
+    argument: Any = ...
+    _: KW_ONLY
+    process: Hashable = None
+    key: Any = None
+    id: Hashable = None
+    time: Any = None
+    final: bool = False
+    micro: Steps | None = None
+
+
+@dataclass(slots=True)
+class Return:
+    """The completion of an operation that an `Invoke` began."""
+
+    result: Any = ...
+    _: KW_ONLY
+    process: Hashable = None
+    id: Hashable = None
+    outcome: Any = None
+    error: Any = None
+    time: Any = None
+    micro: Steps | None = None
+    """Replaces the steps of the invocation, to fill in the values that were read."""
+
+
+@dataclass(frozen=True, slots=True)
+class MappingOptions:
+    """What a mapping declares about its logs: see `mapping`."""
+
+    hidden: tuple[str, ...] = ()
+    complete_sends: bool = False
+    records: str | None = None
+    time_unit: str | None = None
+    duration_unit: str | None = None
+    ignore: tuple[str, ...] = ()
+
+
+@overload
+def mapping(function: F, /) -> F: ...
+@overload
+def mapping(
+    *,
+    hidden: Iterable[str] = (),
+    complete_sends: bool = False,
+    records: str | None = None,
+    time_unit: str | None = None,
+    duration_unit: str | None = None,
+    ignore: Iterable[str] = (),
+) -> Callable[[F], F]: ...
+def mapping(
+    function: Any = None,
+    /,
+    *,
+    hidden: Iterable[str] = (),
+    complete_sends: bool = False,
+    records: str | None = None,
+    time_unit: str | None = None,
+    duration_unit: str | None = None,
+    ignore: Iterable[str] = (),
+) -> Any:
+    """Mark the function that maps a record of a log to its meaning.
+
+    For `verify`, it takes the record, and returns an `Op`, an `Invoke`, a `Return`, or several of them.
+
+    For `follow`, it is a method of the model or a function beside it, and takes the model and the record. It
+    returns a `Reading`, a list of alternatives, or a `Start`.
+
+    Either kind may take one more parameter, a dict in which it keeps notes between records. It returns `[]`
+    to pass over a record. None means that the record is unknown, which is an error.
+
+    Args:
+        function: The function.
+        hidden: For `follow`: the steps that the log does not show; "receive" stands for all handlers.
+        complete_sends: For `follow`: whether the log shows every message that is sent, so that a missing one
+            is a mismatch.
+        records: The path to the records in a JSON value, such as "hits.hits".
+        time_unit: For `verify`: the unit of times that are numbers: "s", "ms", "us" or "ns". That of Unix
+            time is detected.
+        duration_unit: For `verify`: the unit of durations that are numbers.
+        ignore: For `verify`: the fields that do not affect the verdict.
+    """
+    for name, unit in (("time_unit", time_unit), ("duration_unit", duration_unit)):
+        if unit not in (None, *TIME_UNITS):
+            raise DscheckError(f"{name}={unit!r} is not a unit; use one of {', '.join(TIME_UNITS)}")
+    if not isinstance(records, str | None):
+        raise DscheckError(f'records={records!r} is not a path; write one such as "hits.hits"')
+    options = MappingOptions(
+        _as_tuple(hidden), complete_sends, records, time_unit, duration_unit, _as_tuple(ignore)
+    )
+
+    def mark(marked: F) -> F:
+        setattr(marked, _OPTIONS, options)
+        return marked
+
+    return mark if function is None else mark(function)
+
+
+def _as_tuple(names: Iterable[str]) -> tuple[str, ...]:
+    return (names,) if isinstance(names, str) else tuple(names)
+
+
+def get_options(function: object) -> MappingOptions | None:
+    """Return the options of a function that is marked @mapping; None for any other object."""
+    options = getattr(function, "__dict__", {}).get(_OPTIONS)
+    return options if isinstance(options, MappingOptions) else None
+
+
+def split_reference(reference: str | os.PathLike[str]) -> tuple[Path, str]:
+    """Split `FILE` or `FILE:NAME` into the file and the name, which may be empty."""
+    location, _, name = os.fspath(reference).partition(".py:")
+    return Path(f"{location}.py" if name else reference), name
+
+
+def load_mapping(reference: str | os.PathLike[str]) -> Callable[..., Any]:
+    """Return the function that `FILE:NAME` names, or else the file's marked or only public function."""
+    path, name = split_reference(reference)
+    if path.suffix != ".py":
+        raise DscheckError(f"{reference} is not a Python file, such as ./mapping.py")
+    module = import_file(path, f"dscheck_mapping_{path.stem}")
+    functions = {name: value for name, value in vars(module).items() if inspect.isfunction(value)}
+    if name:
+        if name not in functions:
+            raise DscheckError(f"{path} has no function {name}. {suggest(name, functions)}")
+        return functions[name]
+    own = [one for name, one in functions.items() if one.__module__ == module.__name__ and name[0] != "_"]
+    candidates = [one for one in functions.values() if get_options(one)] or own
+    if len(candidates) != 1:
+        raise DscheckError(
+            f"{path} must have exactly one function marked @mapping; or choose one with {path}:NAME"
+        )
+    return candidates[0]

@@ -1,0 +1,278 @@
+"""Read a history through a user's mapping."""
+
+from __future__ import annotations
+
+import inspect
+import traceback
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import timedelta
+from itertools import islice
+from operator import attrgetter
+from pathlib import Path
+from typing import Any, Final
+
+from dscheck.common.account import Account, Guess
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
+from dscheck.common.garbage import collect_garbage_rarely
+from dscheck.common.user_frames import last_user_frame
+from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.tables import read_exact_table
+from dscheck.histories.history import History
+from dscheck.histories.locations import find_common_folder, get_line_offset, unpack_errors, unpack_lines
+from dscheck.histories.mappings.events import Item, pair_events
+from dscheck.histories.mappings.fields import UnreadFields, read_whole, track
+from dscheck.histories.mappings.notation import (
+    Invoke,
+    MappingOptions,
+    MappingSource,
+    Op,
+    Return,
+    get_options,
+    load_mapping,
+)
+from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.sources.records import ReadOptions, RecordReader
+from dscheck.histories.unused_columns import with_unused_columns
+from dscheck.histories.validation import validate
+
+Sources = Mapping[Path, Path | Sequence[Any]]
+"""The file or the records of each log, by its name."""
+
+FORMAT: Final = "mapping"
+_BATCH_RECORDS: Final = 1 << 13
+_MAX_ERROR_WIDTH: Final = 300
+_ITEM_TYPES: Final = frozenset((Op, Invoke, Return))
+_VALUE_ROLES: Final = ("argument", "result", "value")
+_TIME_ROLES: Final = ("invoked", "returned", "duration")
+_OPTIONAL_ROLES: Final = ("process", "key", "outcome", "error", *_TIME_ROLES, "micro", "transaction")
+
+
+def read_mapped(mapping: MappingSource, sources: Sources, read_options: ReadOptions) -> History:
+    """Apply a mapping to the records of files, or to records from Python.
+
+    Raises HistoryError, with the place, if the mapping fails or does not give a valid history.
+    """
+    function = mapping if callable(mapping) else load_mapping(mapping)
+    options = get_options(function) or MappingOptions()
+    read_options = read_options._replace(records=options.records)
+    logs = [RecordReader(str(path), source, read_options) for path, source in sources.items()]
+    paths = list(sources)
+    if len(paths) > 1:
+        with unpack_errors(paths):
+            return unpack_lines(_read_logs(function, options, logs, find_common_folder(paths).name), paths)
+    try:
+        return _read_logs(function, options, logs, paths[0].name)
+    except HistoryError as error:
+        raise error.with_file(paths[0]) from error.__cause__
+
+
+def _read_logs(
+    function: Callable[..., Any], options: MappingOptions, logs: Sequence[RecordReader], name: str
+) -> History:
+    """Build the history. With several logs, its lines are packed."""
+    run = _MappingRun(function)
+    with collect_garbage_rarely():
+        for index, log in enumerate(logs):
+            run.read(log, get_line_offset(index) if len(logs) > 1 else 0)
+        if not run.items:
+            problem = "the mapping returned no operation" if run.passed_over else "there are no records"
+            raise HistoryError(problem, fix="return an Op for each record of an operation")
+        try:
+            history, operation_lines = _build_history(run, options, name)
+        except RecursionError:
+            raise HistoryError("values are nested too deeply") from None
+    validate(history)
+    account = sum((log.account for log in logs), Account(guesses=(_name_mapping(function),)))
+    passed_over = count_omission(run.passed_over, "record", "passed over by the mapping", ignored=True)
+    left_out = [*account.left_out, passed_over, run.unread.omission]
+    history = with_account(history, guesses=account.guesses, left_out=left_out)
+    lines = [operation_lines[index] for index in run.first_items]
+    return with_unused_columns(
+        history, run.unread.to_columns(), lines, ignored=options.ignore, is_mapped=True
+    )
+
+
+def _name_mapping(function: Callable[..., Any]) -> Guess:
+    return Guess("mapping", getattr(function, "__name__", type(function).__name__), "--mapping")
+
+
+class _MappingRun:
+    """Collects what a mapping returns, and the fields that it does not read."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._map = _bind_notes(function)
+        self.items: list[Item] = []
+        self.lines: list[int] = []
+        """The line of each item."""
+        self.first_items: list[int] = []
+        """For each record that was not passed over, the index of its first item."""
+        self.passed_over = 0
+        self.unread = UnreadFields()
+
+    def read(self, log: RecordReader, line_offset: int) -> None:
+        records = log.read()
+        while batch := list(islice(records, _BATCH_RECORDS)):
+            start = len(self.items)
+            used = self._map_batch(batch, log.name, line_offset)
+            for role in (*_VALUE_ROLES, "key", "micro"):
+                read_whole([getattr(item, role, None) for item in self.items[start:]])
+            self.unread.add(used, is_logfmt=log.format == "logfmt")
+
+    def _map_batch(self, batch: Iterable[tuple[int, Any]], file: str, line_offset: int) -> list[Any]:
+        """Map some records, and return those that were not passed over."""
+        used, usage, items, apply = [], self.unread.usage, self.items, self._map
+        for line, record in batch:
+            count = len(items)
+            try:
+                result = apply(track(record, usage))
+                if type(result) in _ITEM_TYPES:
+                    items.append(result)
+                    self.lines.append(line + line_offset)
+                else:
+                    items += _list_items(result, record)
+                    self.lines += [line + line_offset] * (len(items) - count)
+            except (KeyboardInterrupt, MemoryError):
+                raise
+            except BaseException as error:  # SystemExit too: a mapping must not set the exit status
+                raise _locate(error, record, file, line) from error
+            if len(items) == count:
+                self.passed_over += 1
+            else:
+                used.append(record)
+                self.first_items.append(count)
+        return used
+
+
+def _bind_notes(function: Callable[..., Any]) -> Callable[[Any], Any]:
+    """Return the mapping as a function of the record alone."""
+    parameters = inspect.signature(function).parameters.values()
+    variadic = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
+    required = [one.name for one in parameters if one.default is one.empty and one.kind not in variadic]
+    if len(required) not in (1, 2) or required[0] == "model":
+        problem = f"the mapping takes ({', '.join(required)})"
+        raise DscheckError(f"{problem}; for a history it takes a record, and optionally a dict for its notes")
+    notes: dict[Any, Any] = {}
+    return function if len(required) == 1 else lambda record: function(record, notes)
+
+
+def _list_items(result: Any, record: Any) -> list[Item]:
+    if result is None:
+        problem = f"the mapping does not know the record {shorten(repr(record), _MAX_ERROR_WIDTH)}"
+        raise HistoryError(problem, fix="return an Op for it, or [] to pass over it")
+    is_many = isinstance(result, Iterable) and not isinstance(result, str | Mapping)
+    items = list(result) if is_many else [result]
+    for item in items:
+        if not isinstance(item, Item):
+            problem = f"the mapping returned {shorten(repr(item), 80)}, which is no operation"
+            raise HistoryError(problem, fix="return an Op, an Invoke, a Return, or a list of them")
+    return items
+
+
+def _locate(error: BaseException, record: Any, file: str, line: int) -> HistoryError:
+    """Return an error of the mapping with its place in the log, and in the user's code."""
+    if isinstance(error, HistoryError):
+        return HistoryError(error.problem, file=file, line=line, fix=error.fix)
+    frame = last_user_frame(error)
+    code = f"{frame.filename}, line {frame.lineno}, in {frame.name}: " if frame else ""
+    text = shorten(traceback.format_exception_only(error)[-1].strip(), _MAX_ERROR_WIDTH)
+    fix = None
+    if isinstance(error, KeyError) and isinstance(record, dict) and error.args[:1] not in zip(record):
+        fields = shorten(", ".join(map(str, record)), _MAX_ERROR_WIDTH)
+        fix = f"the record has {fields}; read a field that may be empty with get()"
+    return HistoryError(code + text, file=file, line=line, fix=fix)
+
+
+def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tuple[History, list[int]]:
+    """Return the history and, for each item, the line of the operation that it belongs to."""
+    units = dict.fromkeys(("invoked", "returned"), options.time_unit) | {"duration": options.duration_unit}
+    operations: list[Any] = run.items
+    lines, item_lines, is_timed = run.lines, list(run.lines), True
+    if any(not isinstance(item, Op) for item in run.items):
+        operations, first, last, is_timed = pair_events(run.items, run.lines)
+        lines = [run.lines[index] for index in first]
+        for index, line in zip(last, lines, strict=True):
+            item_lines[index] = line
+    if not is_timed:
+        _check_one_file(run.lines)
+        units = dict.fromkeys(_TIME_ROLES, "ns")
+    columns = _transpose(operations)
+    _check_columns(columns, lines)
+    if timedelta in columns.get("duration", Column.of(())).types:
+        columns["duration"] = columns["duration"].recode(_format_timedelta)
+    if "transaction" in columns:
+        item_lines = _find_first_steps(operations, lines, item_lines)
+    known_units = {role: unit for role, unit in units.items() if unit and role in columns}
+    try:
+        history = read_exact_table(name, FORMAT, columns, lines, known_units)
+    except HistoryError as error:
+        for question in (error, *getattr(error, "questions", ())):
+            question.fix = _drop_table_advice(question.fix or "")
+        raise
+    return history if is_timed else _without_times(history), item_lines
+
+
+def _drop_table_advice(fix: str) -> str | None:
+    return "; ".join(part for part in fix.split("; ") if "{columns=" not in part) or None
+
+
+def _transpose(operations: Sequence[Op]) -> dict[str, Column]:
+    """Return the column of each role that some operation has."""
+    columns = {"function": Column.of(map(attrgetter("function"), operations))}
+    for roles, default in ((_VALUE_ROLES, ...), (_OPTIONAL_ROLES, None), (("final",), False)):
+        for role in roles:
+            cells = list(map(attrgetter(role), operations))
+            if any(cell is not default for cell in cells):
+                columns[role] = Column.of(cells)
+    for role in columns.keys() & _VALUE_ROLES:
+        if type(...) in columns[role].types:
+            columns[role] = columns[role].recode(lambda cell: MISSING if cell is ... else cell)
+    if columns.keys().isdisjoint(("result", "value")):  # without a column, each result would be nil
+        columns["result"] = Column.repeat(MISSING, len(operations))
+    return columns
+
+
+def _check_columns(columns: Mapping[str, Column], lines: Sequence[int]) -> None:
+    """Raise HistoryError for mistakes that only a mapping can make."""
+    functions = columns["function"]
+    for row, function in zip(functions.first_rows, functions.distinct, strict=True):
+        if not isinstance(function, str | int) or not str(function).strip():
+            fix = 'give its name, such as "get", or return [] to pass over the record'
+            raise HistoryError(f"the function is {function!r:.80}", line=lines[row], fix=fix)
+    times = [role for role in _TIME_ROLES if role in columns]
+    if len(times) == 1:
+        fix = (
+            "give two of invoked, returned and duration. If the log has one time for each operation, give it "
+            "as both only if the operation took effect at that very time; otherwise give no times"
+        )
+        raise HistoryError(f"the operations have no time but {times[0]}=", line=lines[0], fix=fix)
+
+
+def _check_one_file(lines: Sequence[int]) -> None:
+    if lines[0] // get_line_offset(0) != lines[-1] // get_line_offset(0):
+        problem = "the events of several files have no times, so their order is unknown"
+        raise HistoryError(problem, fix="give each Invoke and Return a time")
+
+
+def _format_timedelta(cell: Any) -> Any:
+    return f"{cell // timedelta(microseconds=1)}us" if isinstance(cell, timedelta) else cell
+
+
+def _find_first_steps(operations: Sequence[Op], lines: Sequence[int], item_lines: Sequence[int]) -> list[int]:
+    """Replace the line of each step by that of the first step of its transaction."""
+    first_lines: dict[tuple[str, str], int] = {}
+    starts = {
+        line: first_lines.setdefault((str(operation.process), str(operation.transaction)), line)
+        for operation, line in zip(operations, lines, strict=True)
+        if operation.transaction is not None
+    }
+    return [starts.get(line, line) for line in item_lines]
+
+
+def _without_times(history: History) -> History:
+    """Drop times that only number the events."""
+    if readings := history.other_readings:
+        readings = replace(readings, histories=tuple(map(_without_times, readings.histories)))
+    return replace(history, invoke_time=None, return_time=None, other_readings=readings)
