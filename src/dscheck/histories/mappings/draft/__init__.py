@@ -1,0 +1,13 @@
+"""Write a runnable mapping for a log, from guesses about a sample of its records.
+
+A guess goes by the data of a field, and by its name where the data cannot tell. No verdict is given on a
+guess until the user has seen it: each one that is in doubt is a comment in the draft.
+"""
+
+# sample     the fields of the first records
+# guesses    what has been guessed so far, and the open questions
+# calls      the function, the pairing of events, and the outcome
+# times      the times, their units, and the process
+# values     the arguments, the results and the key
+# writing    the source code of the mapping
+# drafting   makes the guesses, writes the mapping, and tries it

@@ -1,0 +1,45 @@
+"""Draft a mapping: make the guesses, write the code, and try it on the sample."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.mappings.draft.calls import guess_calls, guess_outcome
+from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.sample import take_sample
+from dscheck.histories.mappings.draft.times import guess_process, guess_times
+from dscheck.histories.mappings.draft.values import guess_values
+from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
+from dscheck.histories.mappings.reading import read_mapped
+from dscheck.histories.sources.records import ReadOptions
+
+
+class Draft(NamedTuple):
+    source: str
+    """The content of a Python file with the mapping."""
+    questions: Sequence[str]
+
+
+def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
+    """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
+    guesses = Guesses(take_sample(paths, options))
+    for guess in (guess_calls, guess_outcome, guess_times, guess_process, guess_values):
+        guess(guesses)
+    code, unread = write_code(guesses)
+    questions = [*guesses.questions, *_try_code(code, guesses.sample.values)]
+    return Draft(write_comments(questions, unread) + code, questions)
+
+
+def _try_code(code: str, values: Sequence[Any]) -> list[str]:
+    """Return the error that the mapping gives on the sample, or else the doubts."""
+    namespace: dict[str, Any] = {}
+    exec(compile(code, "the draft", "exec"), namespace)
+    try:
+        history = read_mapped(namespace[FUNCTION_NAME], {Path(): values}, ReadOptions())
+    except HistoryError as error:
+        error.file = error.line = None
+        return [f"The draft does not work yet: {error}."]
+    return [f"{text[0].upper()}{text[1:]}." for text in map(str, history.account.doubts)]

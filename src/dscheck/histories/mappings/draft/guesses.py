@@ -1,0 +1,69 @@
+"""The guesses that a draft is written from."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from dscheck.histories.mappings.draft.sample import Field, Sample
+from dscheck.specifications.functions import Function
+
+Source = Field | tuple[Field, ...] | Mapping[str, Field]
+"""The field that a value comes from, or the fields of the items of a tuple or a dict."""
+
+
+@dataclass
+class Guesses:
+    """The meaning of a sample's fields, as far as it has been guessed."""
+
+    sample: Sample
+    roles: dict[str, Field] = field(default_factory=dict)
+    """The fields of the function, the event, and the keywords of `Op`, `Invoke` and `Return`."""
+    function_names: dict[str, str] = field(default_factory=dict)
+    """The function that each text of the function's field stands for."""
+    meanings: dict[str, Function] = field(default_factory=dict)
+    call_words: list[str] = field(default_factory=list)
+    """The texts of the event's field that mark an invocation."""
+    return_words: list[str] = field(default_factory=list)
+    success_words: list[str] = field(default_factory=list)
+    """The texts that mean success, if the outcome's field has words of its own."""
+    calls: list[int] = field(default_factory=list)
+    """For each operation, the record with its function and argument."""
+    returns: list[int] = field(default_factory=list)
+    """For each operation, the record with its result: the same one, unless the records are events."""
+    units: dict[str, str] = field(default_factory=dict)
+    arguments: dict[str, Source] = field(default_factory=dict)
+    """By function."""
+    results: dict[str, Field] = field(default_factory=dict)
+    questions: list[str] = field(default_factory=list)
+
+    @property
+    def functions(self) -> list[str]:
+        """The function of each operation."""
+        if "function" not in self.roles:
+            return ["txn"] * len(self.calls)
+        return [self.function_names[text] for text in self.roles["function"].at(self.calls)]
+
+    def iter_value_fields(self) -> Iterator[Field]:
+        """Yield the fields of the arguments and the results."""
+        for source in (*self.arguments.values(), *self.results.values()):
+            if isinstance(source, Field):
+                yield source
+            else:
+                yield from source.values() if isinstance(source, Mapping) else source
+
+    def list_free(self) -> list[Field]:
+        """Return the fields that have no meaning yet."""
+        taken = [*self.roles.values(), *self.iter_value_fields()]
+        return [one for one in self.sample.fields if not any(map(one.overlaps, taken))]
+
+    def assign(self, role: str, score: Callable[[Field], Any]) -> Field | None:
+        """Give a role to the free field with the highest score, unless all scores are false.
+
+        Of two fields with the same score, the less deeply nested one is chosen.
+        """
+        scored = [(points, -len(one.path), one) for one in self.list_free() if (points := score(one))]
+        if scored:
+            self.roles[role] = max(scored, key=lambda entry: entry[:2])[2]
+        return self.roles.get(role)

@@ -1,0 +1,159 @@
+"""The fields of a log's first records, including those that are nested in objects, URLs and texts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import chain, islice
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import is_empty
+from dscheck.histories.formats.columns.mapping import assign_roles, split_header
+from dscheck.histories.mappings.fields import FieldPath
+from dscheck.histories.mappings.splitting import split_fields
+from dscheck.histories.sources.json_paths import find_items, list_record_paths
+from dscheck.histories.sources.records import ReadOptions, RecordReader
+
+_MAX_RECORDS: Final = 2_000
+_MAX_NAMES: Final = 80
+"""The most fields that are taken from one object or text."""
+_MAX_DEPTH: Final = 6
+_MAX_TEXT_CHARS: Final = 1 << 14
+
+
+@dataclass(eq=False)
+class Field:
+    """One field, with a cell for each record of the sample: None where the record lacks it."""
+
+    path: FieldPath
+    cells: list[Any]
+    is_group: bool = False
+    """Whether its parts are fields too."""
+
+    @cached_property
+    def name(self) -> str:
+        return ".".join(map(str, self.path))
+
+    @cached_property
+    def words(self) -> set[str]:
+        """The words of its own name. A word of a text has none."""
+        return split_header(self.path[-1].rpartition(".")[2]) if isinstance(self.path[-1], str) else set()
+
+    @cached_property
+    def role(self) -> str | None:
+        """The role that its name would give it in a table."""
+        roles = assign_roles([self.name], {}).columns if self.words else {}
+        return "event" if self.words <= {"type", "event", "phase"} and roles else next(iter(roles), None)
+
+    @cached_property
+    def texts(self) -> list[str]:
+        """The cells as text; "" for one that is absent, empty, null or a dash."""
+        return ["" if is_empty(cell) or cell == "-" else str(cell) for cell in self.cells]
+
+    def at(self, rows: Iterable[int]) -> list[str]:
+        """Return the texts of some records."""
+        return [self.texts[row] for row in rows]
+
+    def share_filled(self, rows: Sequence[int]) -> float:
+        """Return the share of these records in which it is not empty; 0 if there are none."""
+        return sum(map(bool, self.at(rows))) / max(len(rows), 1)
+
+    def overlaps(self, other: Field) -> bool:
+        """Return whether the two are the same, or one is a part of the other."""
+        return self.path[: len(other.path)] == other.path[: len(self.path)]
+
+
+class Sample(NamedTuple):
+    fields: list[Field]
+    size: int
+    """The number of records."""
+    records: str | None
+    """Their path in the file's JSON values, if they are nested."""
+    has_list_records: bool
+    values: list[Any]
+    """The JSON values or records that it was taken from."""
+
+
+def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
+    """Read the first records of the files. Raises HistoryError if there are none, or they are damaged."""
+    records: list[Any] = []
+    for path in paths:
+        with closing(RecordReader(str(path), path, options).read()) as stream:  # type: ignore[type-var]
+            records += [record for _, record in islice(stream, max(_MAX_RECORDS // len(paths), 1))]
+    values = records
+    if nested_path := _find_nested_records(records):
+        items = (find_items(record, nested_path)[0] for record in records)
+        records = list(islice(chain.from_iterable(items), _MAX_RECORDS))
+    has_lists = all(type(record) is list for record in records)
+    objects = [dict(enumerate(record)) if has_lists else record for record in records]
+    objects = [one if type(one) is dict else {} for one in objects]
+    if not any(objects):
+        raise HistoryError("the file has no records with fields", file=paths[0])
+    return Sample(list(_iter_fields(objects, ())), len(objects), nested_path, has_lists, values)
+
+
+def _find_nested_records(values: Sequence[Any]) -> str | None:
+    """Return the path of the list that holds the records, if the values only wrap them.
+
+    A list of tags, or of the steps of a transaction, is a part of a record.
+    """
+    paths = dict.fromkeys(path for value in values[:10] for path in _list_paths(value))
+    lists = {path: [item for value in values for item in find_items(value, path)[0]] for path in paths}
+    counts = {
+        path: len(items)
+        for path, items in lists.items()
+        if len(items) > len(values) - (len(values) == 1)
+        and not (len(values) > 1 and assign_roles([path.rpartition(".")[2]], {}).columns)
+        and not _are_pairs(items)
+    }
+    outermost = [path for path in counts if not any(_is_record_of(other, path, counts) for other in counts)]
+    return max(outermost, key=counts.__getitem__, default=None)
+
+
+def _list_paths(value: Any) -> list[str]:
+    """Return the paths of the lists of objects, and of the lists of lists directly in their objects."""
+    paths = list_record_paths(value)
+    for path in ["", *paths]:
+        for owner in find_items(value, path)[0][:1]:
+            for name, field in owner.items() if isinstance(owner, dict) else ():
+                if isinstance(field, list) and field and isinstance(field[0], list):
+                    paths.append(f"{path}.{name}".removeprefix("."))
+    return paths
+
+
+def _is_record_of(outer: str, inner: str, counts: dict[str, int]) -> bool:
+    """Return whether the inner list is a short one in each item of the outer, like micro-operations."""
+    is_steps = "micro" in assign_roles([inner.rpartition(".")[2]], {}).columns
+    return inner.startswith(f"{outer}.") and counts[outer] > 1 and is_steps
+
+
+def _are_pairs(items: list[Any]) -> bool:
+    return all(isinstance(name, str) for name in split_fields(items[:100])) and len(items[0]) <= 3
+
+
+def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator[Field]:
+    names = list(islice(dict.fromkeys(chain.from_iterable(objects)), _MAX_NAMES))
+    for name in names:
+        field = Field((*path, name), [one.get(name) for one in objects])
+        parts = list(map(_split, field.cells)) if len(path) < _MAX_DEPTH else []
+        if field.path == ("text",) and len(names) > 1:  # logfmt, whose pairs are fields already
+            parts = [{at: word for at, word in part.items() if at not in names} for part in parts]
+        field.is_group = any(parts)
+        yield field
+        if field.is_group:
+            yield from _iter_fields(parts, field.path)
+
+
+def _split(cell: Any) -> dict[Any, Any]:
+    """Return the fields in a cell, or none if it is a single word or a list of values."""
+    if type(cell) is dict:
+        return cell
+    if isinstance(cell, str) and len(cell) > _MAX_TEXT_CHARS:
+        return {}
+    parts = split_fields(cell)
+    is_values = isinstance(cell, list) and 0 in parts
+    return {} if is_values or (list(parts) == [0] and not str(cell).startswith("/")) else parts

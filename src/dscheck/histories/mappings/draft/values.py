@@ -1,0 +1,208 @@
+"""Guess the argument and the result of each function, and the key."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from itertools import product
+from typing import Any, Final
+
+from dscheck.histories.mappings.draft.guesses import Guesses, Source
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.fields import parse_value
+from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
+
+_VALUE_WORDS: Final = {
+    "value",
+    "val",
+    "body",
+    "payload",
+    "data",
+    "item",
+    "element",
+    "member",
+    "amount",
+    "delta",
+}
+_KEY_WORDS: Final = {
+    "key",
+    "queue",
+    "topic",
+    "lock",
+    "resource",
+    "counter",
+    "object",
+    "register",
+    "partition",
+}
+_SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "ttl"}
+_FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
+_AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
+_FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
+_MIN_SCORE: Final = 1.5
+
+
+class _Operations:
+    """The records of the sample's operations, by what their functions take and return."""
+
+    def __init__(self, guesses: Guesses) -> None:
+        self.guesses = guesses
+        self.meanings = [guesses.meanings.get(name) for name in guesses.functions]
+        self.writes = self.select(guesses.calls, _has_argument)
+        self.reads = self.select(guesses.returns, lambda function: function.needs_result)
+
+    def select(self, rows: Sequence[int], condition: Callable[[Function], bool]) -> list[int]:
+        return [row for row, one in zip(rows, self.meanings, strict=True) if one and condition(one)]
+
+    def list_own_fields(self, function: Function, rows: Sequence[int]) -> list[Field]:
+        """Return the free fields that are filled for this function, and for no other."""
+        own = self.select(rows, lambda other: other == function)
+        others = self.select(rows, lambda other: other != function)
+        return [
+            field
+            for field in self.guesses.list_free()
+            if field.share_filled(own) > 0.5
+            and others
+            and not field.share_filled(others)
+            and not field.is_group
+            and not field.words & _SIZE_WORDS
+        ]
+
+
+def _has_argument(function: Function) -> bool:
+    return function.needs_argument or function.argument is ArgumentKind.AMOUNT
+
+
+def guess_values(guesses: Guesses) -> None:
+    """Find the fields of the values: what is read was mostly written before."""
+    operations = _Operations(guesses)
+    guesses.assign("key", lambda field: field.role == "key" and (field.share_filled(guesses.calls),))
+    written, read = _find_value_fields(operations)
+    for name, function in guesses.meanings.items():
+        if function.needs_result and read is not None:
+            guesses.results[name] = read
+        if _has_argument(function) and written is not None:
+            guesses.arguments[name] = written
+    for name, function in guesses.meanings.items():
+        _guess_own_values(operations, name, function)
+    if "key" not in guesses.roles and (key := guesses.assign("key", lambda one: _score_key(one, operations))):
+        guesses.questions.append(f"Is {key.name} the key, which names the object of an operation?")
+
+
+def _collect_values(field: Field, rows: Sequence[int]) -> list[str]:
+    """Return the values in these records as text. A list counts as its items."""
+    values = [parse_value(field.cells[row]) for row in rows if field.texts[row]]
+    items = (item for value in values for item in (value if isinstance(value, list | tuple) else [value]))
+    return [str(item).removesuffix(".0") for item in items]
+
+
+def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | None]:
+    """Return the field of the values that are written, and that of those that are read."""
+    writes, reads = operations.writes, operations.reads
+    fields = [field for field in operations.guesses.list_free() if not field.words & _SIZE_WORDS]
+    written = {
+        field: set(_collect_values(field, writes)) for field in fields if field.share_filled(writes) > 0.5
+    }
+    read = {field: set(_collect_values(field, reads)) for field in fields if field.share_filled(reads)}
+    if any(function.argument is ArgumentKind.TRANSFER for function in operations.guesses.meanings.values()):
+        read = {field: values for field, values in read.items() if field.is_group}  # balances by account
+
+    def score(field: Field | None, role: str, others: Sequence[int]) -> float:
+        if field is None:
+            return _MIN_SCORE / 2
+        name = 2 if field.role in (role, "value") else 1 if field.words & _VALUE_WORDS else 0
+        name = name or (not writes and field.words == {"id"})
+        is_selective = bool(others) and not field.share_filled(others)
+        return name + is_selective - field.is_group / 4 - len(field.path) / 100
+
+    def score_pair(pair: tuple[Field | None, Field | None]) -> float:
+        argument, result = pair
+        link = 0.0
+        if argument is not None and result is not None and len(written[argument]) > 1:
+            variety = min(2 * len(written[argument]) / len(writes), 1)
+            link = 4 * variety * len(read[result] & written[argument]) / max(len(read[result]), 1)
+        return link + score(argument, "argument", reads) + score(result, "result", writes)
+
+    return max(product([None, *written], [None, *read]), key=score_pair)
+
+
+def _guess_own_values(operations: _Operations, name: str, function: Function) -> None:
+    """Find the fields that only one function has, such as the expected value of a cas."""
+    guesses = operations.guesses
+    calls = operations.select(guesses.calls, lambda other: other == function)
+    shared = guesses.arguments.pop(name, None)
+    shared = shared if isinstance(shared, Field) and shared.share_filled(calls) > 0.5 else None
+    own = operations.list_own_fields(function, guesses.calls)
+    flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*_FLAGS, ""}]
+    operands = [field for field in own if field not in flags or field.words & (_FIRST_WORDS | _AMOUNT_WORDS)]
+    argument = _build_argument(function, shared, operands, calls)
+    if argument is not None:
+        guesses.arguments[name] = argument
+    elif function.needs_argument:
+        guesses.questions.append(f"Which field is the argument of {name}? None was recognised.")
+    if function.result in (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED):
+        _guess_flag(operations, name, function)
+    if function.needs_result and name not in guesses.results:
+        guesses.questions.append(f"Which field is the result of {name}? None was recognised.")
+
+
+def _build_argument(
+    function: Function, shared: Field | None, own: Sequence[Field], calls: Sequence[int]
+) -> Source | None:
+    """Return the source of a function's argument, from the usual field of values and its own fields."""
+    is_compound = shared is not None and isinstance(parse_value(shared.cells[calls[0]]), list | tuple | dict)
+    fields = sorted(
+        dict.fromkeys([*own, *filter(None, [shared])]), key=lambda field: not field.words & _FIRST_WORDS
+    )
+    if function.argument is ArgumentKind.OLD_AND_NEW and not is_compound:
+        return tuple(fields) if len(fields) == 2 else None
+    if function.argument is ArgumentKind.TRANSFER and not is_compound:
+        fields.sort(key=lambda field: bool(field.words & _AMOUNT_WORDS))
+        return dict(zip(("from", "to", "amount"), fields, strict=True)) if len(fields) == 3 else None
+    named = [field for field in own if field.words & (_VALUE_WORDS | _AMOUNT_WORDS)]
+    return shared or (named[0] if named and _has_argument(function) else None)
+
+
+def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
+    """Find the result of a function that returns true or false."""
+    guesses = operations.guesses
+    returns = operations.select(guesses.returns, lambda other: other == function)
+    shared = [field for field in guesses.results.values() if field is not guesses.arguments.get(name)]
+    for field in (*shared, *operations.list_own_fields(function, guesses.returns)):
+        texts = {text.lower() for text in field.at(returns)} - {""}
+        if (
+            texts
+            and texts <= _FLAGS
+            and not any(field is one for one in _list_parts(guesses.arguments.get(name)))
+        ):
+            guesses.results[name] = field
+            if field.role != "result":
+                guesses.questions.append(f"Is {field.name} the result of {name}?")
+            return
+
+
+def _list_parts(source: Source | None) -> Sequence[Field]:
+    return source if isinstance(source, tuple) else ()
+
+
+def _score_key(field: Field, operations: _Operations) -> tuple[Any, ...]:
+    """Prefer a field that a read shares with the write of its value, and then a fitting name or a URL."""
+    guesses = operations.guesses
+    texts = field.at(guesses.calls)
+    if field.share_filled(guesses.calls) < 0.8 or not 1 < len(set(texts)) < len(texts):
+        return ()
+    written, read = set(), []
+    for name, call, end, text in zip(guesses.functions, guesses.calls, guesses.returns, texts, strict=True):
+        if isinstance(argument := guesses.arguments.get(name), Field):
+            written |= {(value, text) for value in _collect_values(argument, [call])}
+        if name in guesses.results:
+            read += [(value, text) for value in _collect_values(guesses.results[name], [end])]
+    values = {value for value, _ in written}
+    shared = [pair in written for pair in read if pair[0] in values]
+    is_function = len(set(zip(guesses.functions, texts, strict=True))) == len(set(texts))
+    is_linked = len(shared) > 1 and sum(shared) >= 0.95 * len(shared) and len(values) > len(set(texts))
+    parent = next((one for one in guesses.sample.fields if one.path == field.path[:-1]), None)
+    is_in_url = parent is not None and not field.words and "/" in parent.texts[guesses.calls[0]].split(" ")[0]
+    is_named = bool(field.words & _KEY_WORDS) or is_in_url
+    if is_function or field.is_group or not (is_linked or is_named):
+        return ()
+    return is_linked, is_named, len(set(texts))

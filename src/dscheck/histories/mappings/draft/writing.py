@@ -1,0 +1,232 @@
+"""Write the source code of a draft mapping."""
+
+from __future__ import annotations
+
+import json
+import keyword
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from textwrap import wrap
+from typing import Any, Final
+
+from dscheck.common.text import escape_unprintable
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.formats.columns.cells import is_empty
+from dscheck.histories.mappings.draft.guesses import Guesses, Source
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.fields import FieldPath, parse_value
+
+FUNCTION_NAME: Final = "read_record"
+_WIDTH: Final = 100
+_RESERVED_NAMES: Final = (
+    "record function argument result status mapping fields_of parse_value parse read_record"
+)
+_OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
+_HEADER: Final = (
+    "# A draft of a mapping, written by dscheck from guesses. Check it before you trust a verdict."
+)
+
+
+def write_code(guesses: Guesses) -> tuple[str, list[str]]:
+    """Return the code of the mapping, and the names of the fields that it does not read."""
+    writer = _Writer(guesses)
+    return writer.write(), writer.list_unread()
+
+
+def write_comments(questions: Sequence[str], unread: Sequence[str]) -> str:
+    """Return the comments that a draft begins with."""
+    lines = [_HEADER, *(("#", "# Open questions:") if questions else ())]
+    for question in questions:
+        lines += _comment(question, "# - ", "#   ")
+    if unread:
+        advice = (
+            "If one is a condition, an amount or a part of the key, use it. Name those that do not matter in "
+            "@mapping(ignore=[...])."
+        )
+        lines += ["#", *_comment(f"Not read: {shorten_input(', '.join(unread))}. {advice}")]
+    return "\n".join([*lines, "", ""])
+
+
+def _quote(value: Any) -> str:
+    """Return a Python literal. Text from the log can only ever be the content of a string."""
+    is_plain = isinstance(value, str) and value.isascii()
+    return json.dumps(value) if is_plain else ascii(value)
+
+
+def _quote_all(values: Iterable[Any]) -> str:
+    items = list(map(_quote, values))
+    return f"({items[0]},)" if len(items) == 1 else f"({', '.join(items)})"
+
+
+def _comment(text: str, first: str = "# ", following: str = "# ") -> list[str]:
+    return wrap(escape_unprintable(text), _WIDTH, initial_indent=first, subsequent_indent=following)
+
+
+class _Writer:
+    """Turns guesses into code. A field that has parts gets a variable, once one of them is used."""
+
+    def __init__(self, guesses: Guesses) -> None:
+        self._guesses, self._roles = guesses, guesses.roles
+        self._variables: dict[FieldPath, str] = {(): "record"}
+        self._assignments: list[str] = []
+        self._used: list[Field] = []
+        self._nulls = self._find_nulls()
+
+    def write(self) -> str:
+        guesses = self._guesses
+        body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
+        options = {**({"records": guesses.sample.records} if guesses.sample.records else {}), **guesses.units}
+        keywords = ", ".join(f"{name}={_quote(value)}" for name, value in options.items())
+        code = [
+            *self._iter_definitions(),
+            "",
+            f"@mapping({keywords})" if keywords else "@mapping",
+            f"def {FUNCTION_NAME}(record):",
+            *(f"    {line}" for line in (*self._assignments, *body)),
+        ]
+        names = ("Invoke", "Op", "Return", "fields_of", "mapping", "parse_value")
+        imported = [name for name in names if any(re.search(rf"\b{name}\b", line) for line in code)]
+        lines = [f"from dscheck import {', '.join(imported)}", "", *code]
+        return "\n".join(lines) + "\n"
+
+    def list_unread(self) -> list[str]:
+        return [
+            field.name
+            for field in self._guesses.sample.fields
+            if field.path[:-1] in self._variables
+            and field.path not in self._variables
+            and field not in self._used
+        ]
+
+    def _iter_definitions(self) -> Iterator[str]:
+        yield "FUNCTIONS = {"
+        for text, name in self._guesses.function_names.items():
+            yield f"    {_quote(text)}: {_quote(name)},"
+        yield from ("}", "")
+        if self._nulls:
+            yield from ("", "def parse(text):")
+            yield from (f"    return None if text in {_quote_all(self._nulls)} else parse_value(text)", "")
+
+    def _find_nulls(self) -> list[str]:
+        """Return the spellings of nil that `parse_value` does not know, and that no write has as a value."""
+        guesses = self._guesses
+        written = {
+            source.cells[row]
+            for name, row in zip(guesses.functions, guesses.calls, strict=True)
+            if isinstance(source := guesses.arguments.get(name), Field) and isinstance(source.cells[row], str)
+        }
+        cells = {cell for field in guesses.results.values() for cell in field.cells if isinstance(cell, str)}
+        nulls = (cell for cell in cells - written if is_empty(cell) or cell == "-")
+        return sorted(cell for cell in nulls if parse_value(cell) is not None)
+
+    def _name_variable(self, path: FieldPath) -> str:
+        """Return the variable that holds the parts of a field."""
+        if path not in self._variables:
+            owner = self._name_variable(path[:-1])
+            name = re.sub(r"\W+", "_", str(path[-1]), flags=re.ASCII).strip("_").lower()[:30]
+            name = name if name[:1].isalpha() else f"{owner}_{name}"
+            while keyword.iskeyword(name) or name in (
+                *_RESERVED_NAMES.split(),
+                "str",
+                *self._variables.values(),
+            ):
+                name += "_"
+            self._variables[path] = name
+            self._assignments.append(f"{name} = fields_of({owner}, {_quote(path[-1])})")
+        return self._variables[path]
+
+    def _get(self, field: Field) -> str:
+        self._used.append(field)
+        owner, name = self._name_variable(field.path[:-1]), _quote(field.path[-1])
+        is_item = self._guesses.sample.has_list_records and len(field.path) == 1
+        return f"{owner}[{name}]" if is_item else f"{owner}.get({name})"
+
+    def _get_text(self, field: Field) -> str:
+        is_text = all(isinstance(cell, str | None) for cell in field.cells)
+        return self._get(field) if is_text else f"str({self._get(field)})"
+
+    def _get_optional(self, field: Field) -> str:
+        """Return the code for a field in which a dash means that there is nothing."""
+        code = self._get(field)
+        return f'None if {code} == "-" else {code}' if "-" in field.cells else code
+
+    def _get_value(self, source: Source) -> str:
+        if isinstance(source, Mapping):
+            return (
+                f"{{{', '.join(f'{_quote(name)}: {self._get_value(one)}' for name, one in source.items())}}}"
+            )
+        if isinstance(source, tuple):
+            return f"({', '.join(map(self._get_value, source))})"
+        if not any(isinstance(cell, str) for cell in source.cells):
+            return self._get(source)
+        return f"{'parse' if self._nulls else 'parse_value'}({self._get(source)})"
+
+    def _iter_function(self) -> Iterator[str]:
+        """Yield the code that finds the function, and passes over the records that are no operations."""
+        field = self._roles.get("function")
+        if field is None:
+            yield 'function = "txn"' if "micro" in self._roles else "function = None  # which field is it?"
+            return
+        yield f"function = FUNCTIONS.get({self._get_text(field)})"
+        yield "if function is None:"
+        operands = (*self._guesses.iter_value_fields(), *filter(None, [self._roles.get("key")]))
+        operand = next((one for one in reversed(operands) if one.words and not one.overlaps(field)), None)
+        rows = sorted({*range(self._guesses.sample.size)} - {*self._guesses.calls, *self._guesses.returns})
+        if operand is not None and not operand.share_filled(rows):
+            yield f"    return None if {self._get(operand)} else []  # None: unknown; []: no operation"
+        elif rows:
+            self._guesses.questions.append("Are the records without one of the FUNCTIONS all no operations?")
+            yield "    return []"
+        else:
+            yield "    return None  # unknown; return [] for a record that is no operation"
+
+    def _iter_values(self, variable: str, sources: Mapping[str, Source]) -> Iterator[str]:
+        """Yield the code that sets the argument or the result, by function."""
+        by_code: dict[str, list[str]] = {}
+        for name, source in sources.items():
+            by_code.setdefault(self._get_value(source), []).append(name)
+        yield f"{variable} = ..."
+        for code, names in by_code.items():
+            yield f"if function in {_quote_all(names)}:"
+            yield f"    {variable} = {code}"
+
+    def _list_keywords(self, roles: Iterable[str]) -> list[str]:
+        return [
+            f"{role}={self._get_value(field) if role == 'micro' else self._get_optional(field)}"
+            for role in roles
+            if (field := self._roles.get(role))
+        ]
+
+    def _list_outcome(self) -> list[str]:
+        """Return the keywords of the outcome. A status of the log's own that is no success is an error."""
+        successes, outcome = self._guesses.success_words, self._roles.get("outcome")
+        if outcome is None or not successes:
+            return self._list_keywords(("outcome", "error"))
+        assignment = f"status = {self._get_text(outcome)}"
+        self._assignments.append(assignment)
+        message = 'f"status {status}"'
+        if error := self._roles.get("error"):
+            message = f"{self._get(error)} or {message}"
+        return [f"error=None if status in {_quote_all(successes)} else {message}"]
+
+    def _iter_operation(self) -> Iterator[str]:
+        yield from self._iter_function()
+        yield from self._iter_values("argument", self._guesses.arguments)
+        yield from self._iter_values("result", self._guesses.results)
+        keywords = [*self._list_keywords(_OP_ROLES), *self._list_outcome()]
+        yield from _format_call("Op", ["function", "argument", "result", *keywords])
+
+    def _iter_events(self) -> Iterator[str]:
+        guesses, shared = self._guesses, ("process", "id", "time", "micro")
+        results = [*guesses.results.values()]
+        yield f"if {self._get_text(self._roles['event'])} in {_quote_all(guesses.return_words)}:"
+        result = self._get_value(max(results, key=results.count)) if results else "None"
+        keywords = [*self._list_keywords(shared), *self._list_outcome()]
+        yield from (f"    {line}" for line in _format_call("Return", [result, *keywords]))
+        yield from self._iter_function()
+        yield from self._iter_values("argument", guesses.arguments)
+        yield from _format_call("Invoke", ["function", "argument", *self._list_keywords(("key", *shared))])
+
+
+def _format_call(name: str, arguments: Sequence[str]) -> list[str]:
+    return [f"return {name}(", *(f"    {argument}," for argument in arguments), ")"]
