@@ -115,9 +115,7 @@ def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
     if not sample.cells:
         return
     topic = guess_topic(header, sample)
-    if topic in (Topic.UNKNOWN, Topic.CONTEXT, Topic.MEASURE, Topic.TIME) and (
-        is_row_number(sample) or is_redundant(sample)
-    ):
+    if (topic is Topic.UNKNOWN or topic.is_descriptive) and (is_row_number(sample) or is_redundant(sample)):
         yield from clocks.find_time(sample, topic)
         yield from parameters.find_result(sample, topic)
         return

@@ -14,44 +14,35 @@ from dscheck.histories.unused_columns.redundancy import is_row_number
 from dscheck.histories.unused_columns.sample import Sample, group_rows
 from dscheck.histories.unused_columns.ties import Tie
 
-_DATE_OR_CLOCK: Final = re.compile(
-    r"(?<![0-9.])[0-9]{1,2}:[0-9]{2}(?![0-9a-f])|[0-9]:[0-9]{2}:[0-9]{2}|[0-9]{8}[t _-][0-9]{6}"
-    r"|^[0-9]{4}[/-][0-9]{2}[/-][0-9]{2}"
-)
-"""More lenient than the reader: a mapping can parse any form."""
 _DURATION: Final = re.compile(r"(pt)?([0-9.]+ ?([nuµμm]?s|m|h))+")
-_MIN_EPOCH: Final = 10**9
+_MANY_STEPS: Final = 8
 
 
 def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if sample.history.ordered_in_time or len(sample.cells) < 2:
         return
     rises, falls = _count_steps(sample)
-    if has_dates(sample) and topic is not Topic.MEASURE:
-        phrase = "holds dates or times"
-    elif sample.is_boolean or topic in (Topic.CONTEXT, Topic.MEASURE):
-        return
-    elif has_epoch_times(sample) or (topic is Topic.TIME and sample.numbers):
-        phrase = "holds numbers that may be times"
-    elif all(map(_DURATION.fullmatch, sample.cells)) and not sample.numbers:
-        phrase = "holds durations that may count from the start"
-    elif sample.numbers and _runs_like_a_clock(sample, rises, falls):
-        phrase = "advances like a clock"
-    else:
-        return
-    # if it runs backwards within a process, even the order of that process's rows is in doubt
-    affected = np.ones(len(sample.history), np.bool_) if falls else None
-    yield Tie(phrase=phrase, role="invoked", affected=affected)
+    if phrase := _describe_time(sample, topic, rises, falls):
+        # if it runs backwards within a process, even the order of that process's rows is in doubt
+        is_unsorted = falls > rises or (falls > 0 and (sample.has_dates or sample.has_epoch_times))
+        affected = np.ones(len(sample.history), np.bool_) if is_unsorted else None
+        yield Tie(phrase=phrase, role="invoked", affected=affected)
 
 
-def has_dates(sample: Sample) -> bool:
-    return 2 * sum(bool(_DATE_OR_CLOCK.search(cell)) for cell in sample.cells) > len(sample.cells)
-
-
-def has_epoch_times(sample: Sample) -> bool:
-    """Return whether the cells are large numbers that lie close together."""
-    numbers = [number for number in sample.numbers.values() if number]
-    return bool(numbers) and min(numbers) >= _MIN_EPOCH and max(numbers) < 1.01 * min(numbers)
+def _describe_time(sample: Sample, topic: Topic, rises: int, falls: int) -> str:
+    """Return why the column may be a time, or "". A latency alone is none: it orders no operations."""
+    if sample.has_dates and topic is not Topic.MEASURE:
+        return "holds dates or times"
+    if sample.numbers and (topic is Topic.TIME or (sample.has_epoch_times and not is_row_number(sample))):
+        return "holds numbers that may be times"
+    if sample.is_boolean or topic in (Topic.CONTEXT, Topic.PLACE):
+        return ""
+    if topic is Topic.MEASURE and max(rises, falls) < _MANY_STEPS:
+        return ""
+    is_amount = sample.numbers or sample.has_dates or all(map(_DURATION.fullmatch, sample.cells))
+    if is_amount and not sample.numbers and topic is not Topic.MEASURE:
+        return "holds durations that may count from the start"
+    return "advances like a clock" if is_amount and _runs_like_a_clock(sample, rises, falls) else ""
 
 
 def _runs_like_a_clock(sample: Sample, rises: int, falls: int) -> bool:

@@ -29,17 +29,21 @@ _MANY_FAILURES: Final = 10
 
 def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a flag that is the same on all reads that returned a value, and differs on other operations."""
-    if topic.is_descriptive or not sample.is_boolean or len(sample.cells) != 2:
+    is_flag = sample.is_boolean or (len(sample.cells) == 2 and all(len(cell) == 1 for cell in sample.cells))
+    if topic.is_descriptive or not is_flag:
         return
     witnesses = select_successful_reads(sample)
     successes = collect_cells(witnesses) - {""} or set(filter(parse_boolean, sample.cells))
     if len(successes) != 1 or not successes & collect_cells(sample.writes):
         return
-    failures = sample.cells - successes
-    flagged = [row for row in sample.filled if row.cell in failures]
+    functions = {row.call.function for row in sample.filled}
+    failures = sample.cells - successes or {""}  # loggers often omit what is false
+    flagged = [row for row in sample.rows if row.cell in failures and row.call.function in functions]
+    if not flagged or any(row.cell in failures and row.call.function in functions for row in witnesses):
+        return
     if topic is Topic.PRESENCE and all(row.call.is_read for row in flagged):
         return
-    rows = sample.mark(failures)
+    rows = sample.mark(failures) & sample.history.calls(*functions)
     # if the history passes although this many operations would have failed, the flag means something else
     is_common = not witnesses and len(flagged) >= max(_MANY_FAILURES, len(sample.rows) // 5)
     yield Tie(

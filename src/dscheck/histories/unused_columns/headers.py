@@ -10,7 +10,7 @@ import re
 from enum import Enum, auto
 from typing import Final
 
-from dscheck.histories.unused_columns.sample import Sample
+from dscheck.histories.unused_columns.sample import Sample, group_rows, is_default
 
 
 class Topic(Enum):
@@ -18,7 +18,9 @@ class Topic(Enum):
 
     UNKNOWN = auto()
     CONTEXT = auto()
-    """Where or how an operation ran, or how it was logged."""
+    """How an operation was sent or logged."""
+    PLACE = auto()
+    """Where it ran."""
     MEASURE = auto()
     """A size, a latency or a count of retries."""
     TIME = auto()
@@ -31,7 +33,7 @@ class Topic(Enum):
 
     @property
     def is_descriptive(self) -> bool:
-        return self in (Topic.CONTEXT, Topic.MEASURE, Topic.TIME)
+        return self in (Topic.CONTEXT, Topic.PLACE, Topic.MEASURE, Topic.TIME)
 
 
 def _split(words: str) -> frozenset[str]:
@@ -48,26 +50,29 @@ _PRESENCE: Final = _split("found hit miss exists present")
 _TIMES: Final = _split(
     "time timestamp ts t at date datetime asctime clock start started begin end ended finished logged"
 )
+_UNITS: Final = _split("ms us ns s sec sent received")
 _MEASURES: Final = _split(
-    "bytes byte size sz length len kb latency lat duration dur elapsed took rtt wait cpu mem memory"
-    " retry retries attempt attempts tries connect"
+    "bytes byte size sz length len kb cpu mem memory retry retries attempt attempts tries"
+)
+_LATENCIES: Final = _split("latency lat duration dur elapsed took rtt wait connect")
+_PLACES: Final = _split(
+    "host hostname node server pod container instance machine replica peer upstream backend leader"
+    " coordinator region zone az dc datacenter rack ip addr address port remote served"
+    " pid process thread tid goroutine worker client conn connection"
 )
 _CONTEXTS: Final = _split(
     "level lvl levelname levelno severity log logger category caller file filename line lineno func module"
     " class source src component service svc app application env environment build sdk api driver library"
-    " host hostname node server pod container instance machine replica peer upstream backend leader"
-    " coordinator cluster shard region zone az dc datacenter rack ip addr address port remote served"
-    " pid process thread tid goroutine worker client conn connection session user"
-    " trace traceid traceparent span spanid request req rid correlation uuid row rownum seq sequence"
+    " cluster shard session user trace traceid traceparent span spanid request req rid correlation uuid"
     " agent ua useragent http method verb url uri path route endpoint protocol proto scheme transport"
-    " index idx content encoding codec referer"
+    " encoding codec referer"
 )
 _FLAGS: Final = _split(
     "sampled sample sampling traced tls ssl https secure encrypted compressed gzip debug canary cache cached"
     " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
 )
 _TEXTS: Final = _split("msg message text note comment description detail details event template error err")
-_FILLERS: Final = _split("id ids name no num number count total in out sent received ms us ns s sec is by")
+_FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by")
 """Words that say nothing on their own."""
 
 _LEVELS: Final = _split("trace debug info information notice warn warning")
@@ -75,6 +80,7 @@ _SELF_EXPLANATORY: Final = re.compile(
     r"([0-9]{1,3}\.){3}[0-9]{1,3}(:[0-9]+)?"  # an address
     r"|[\w/.-]+\.[a-z]{1,5}:[0-9]+"  # a caller, or a host and its port
     r"|[a-z][\w.-]*/[0-9]+\.[0-9].*"  # a user agent or a protocol
+    r"|(application|text|image)/.+"  # a media type
 )
 
 
@@ -94,19 +100,33 @@ def guess_topic(header: str, sample: Sample) -> Topic:
         return Topic.SCOPE
     if last in _PRESENCE and "cache" not in named:
         return Topic.PRESENCE
-    return _guess_description(named, last, sample)
+    return _guess_description(set(words), last, sample)
 
 
-def _guess_description(named: set[str], last: str, sample: Sample) -> Topic:
-    has_digits = all(any(map(str.isdigit, cell)) for cell in sample.cells)
-    if has_digits and named & _MEASURES:
-        return Topic.MEASURE
-    if has_digits and named & _TIMES:
-        return Topic.TIME
+def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
+    if all(any(map(str.isdigit, cell)) for cell in sample.cells):
+        if words & _MEASURES:
+            return Topic.MEASURE
+        if words & (_LATENCIES | _TIMES) or (words & _UNITS and last in _CONTEXTS | _PLACES):
+            if _is_setting(sample):
+                return Topic.UNKNOWN
+            is_instant = sample.has_epoch_times or (sample.has_dates and not words & _LATENCIES)
+            may_be_instant = not sample.history.ordered_in_time and not words & _LATENCIES
+            return Topic.TIME if is_instant or may_be_instant else Topic.MEASURE
     if sample.is_boolean and not sample.numbers:
         return Topic.UNKNOWN
-    if last in _CONTEXTS | _FLAGS or "cache" in named or (last in _TEXTS and not sample.numbers):
+    if last in _PLACES:
+        return Topic.PLACE
+    if last in _CONTEXTS | _FLAGS or "cache" in words or (last in _TEXTS and not sample.numbers):
         return Topic.CONTEXT
     if sample.cells <= _LEVELS or all(map(_SELF_EXPLANATORY.fullmatch, sample.cells)):
         return Topic.CONTEXT
     return Topic.UNKNOWN
+
+
+def _is_setting(sample: Sample) -> bool:
+    """Return whether some function lacks these times, and they are deadlines or round numbers."""
+    groups = group_rows(sample.rows, lambda row: row.call.function)
+    if not any(all(is_default(row.cell) for row in rows) for rows in groups):
+        return False
+    return sample.has_dates or sample.has_epoch_times or all(n % 5 == 0 for n in sample.numbers.values())

@@ -2,16 +2,27 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from functools import partial
+from typing import Final
 
 from dscheck.histories.unused_columns.flags import select_successful_reads
 from dscheck.histories.unused_columns.headers import Topic
-from dscheck.histories.unused_columns.sample import Row, Sample, collect_cells, group_rows, is_default
-from dscheck.histories.unused_columns.ties import SUGGESTIVE, Tie, format_functions, set_amounts
+from dscheck.histories.unused_columns.sample import (
+    Row,
+    Sample,
+    collect_cells,
+    group_by_case,
+    group_rows,
+    is_default,
+)
+from dscheck.histories.unused_columns.ties import Tie, forget_outcomes, format_functions, set_amounts
 from dscheck.histories.unused_columns.versions import is_revision
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
+
+_UNLIKELY: Final = 0.2
 
 
 def find_result(sample: Sample, topic: Topic) -> Iterator[Tie]:
@@ -71,12 +82,24 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
     usual = collect_cells(witnesses)
     if topic.is_descriptive or sample.is_boolean or len(usual) != 1 or all(map(is_default, usual)):
         return
-    groups = group_rows(sample.writes, lambda row: row.call.function)
+    groups = group_by_case(sample.writes)
     varied = [row for rows in groups if len(collect_cells(rows) - {""}) > 1 for row in rows]
-    share = sum(row.cell in usual for row in sample.rows) / len(sample.rows)
-    if varied and (share ** len(witnesses) < SUGGESTIVE or topic is Topic.PARAMETER):
-        affected = None if is_revision(sample, topic) else ~sample.mark(usual)
-        yield Tie(phrase=f"varies only for {format_functions(varied)}", affected=affected)
+    if not varied:
+        return
+    phrase = f"varies only for {format_functions(varied)}"
+    unusual = ~sample.mark(usual)
+    if is_revision(sample, topic):
+        yield Tie(phrase=phrase)
+    elif topic is Topic.PARAMETER or _estimate_agreement(sample, usual, len(witnesses)) < _UNLIKELY:
+        yield Tie(phrase=phrase, affected=unusual)
+    else:
+        yield Tie(phrase=phrase, may_hide=False, excused_by=partial(forget_outcomes, unusual))
+
+
+def _estimate_agreement(sample: Sample, usual: set[str], reads: int) -> float:
+    """Return how likely so many reads would all have the usual cell, if the cells were shuffled."""
+    rows, matches = len(sample.rows), sum(row.cell in usual for row in sample.rows)
+    return math.prod((matches - drawn) / (rows - drawn) for drawn in range(reads))
 
 
 def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> bool:

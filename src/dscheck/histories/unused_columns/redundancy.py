@@ -6,7 +6,7 @@ import re
 from operator import attrgetter
 from typing import Final
 
-from dscheck.histories.unused_columns.sample import Row, Sample, group_rows
+from dscheck.histories.unused_columns.sample import Row, Sample, group_by_case, is_default
 
 _WORD: Final = re.compile(r"[^\W_]+")
 
@@ -43,7 +43,7 @@ def _is_copy(sample: Sample) -> bool:
 def _is_size(sample: Sample) -> bool:
     """Return whether the cells are the lengths of the values, plus a constant for each function."""
     numbers = sample.numbers
-    rows = [row for row in sample.filled if row.call.value]
+    rows = [row for row in sample.filled if row.call.value and not is_default(row.cell)]
     if not numbers or sample.is_boolean or len({len(row.call.value) for row in rows}) < 2:
         return False
     overheads = {(row.call.function, numbers[row.cell] - len(row.call.value)) for row in rows}
@@ -57,7 +57,7 @@ def _is_rendering(sample: Sample) -> bool:
     """Return whether the cells are templates, one for each function, filled in with the row's own parts."""
     if sample.numbers or any(len(_WORD.findall(cell)) < 2 for cell in sample.cells):
         return False
-    groups = group_rows(sample.filled, lambda row: (row.call.function, not row.call.value))
+    groups = group_by_case(sample.filled)
     for first, *others in groups:
         template = _extract_template(first)
         if any(_extract_template(row) != template for row in others):

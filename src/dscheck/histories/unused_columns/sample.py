@@ -28,29 +28,16 @@ _RARE_ROWS: Final = 50
 _MAX_FUNCTIONS: Final = 20
 _MAX_TEXT: Final = 200
 
-_BLANK: Final = frozenset(
-    [
-        "nil",
-        "null",
-        "none",
-        "nan",
-        "na",
-        "n/a",
-        "<na>",
-        "<nil>",
-        "(nil)",
-        "<null>",
-        "(null)",
-        "\\n",
-        "undefined",
-        "-",
-        "[]",
-        "{}",
-    ]
-)
+_NULL: Final = re.compile(r"[<(]?(nil|null|none|nan|n/?a|undefined)[>)]?|\\n|-|\[\]|\{\}")
 _TRUE: Final = frozenset(["true", "t", "yes", "y", "1", "on"])
 _FALSE: Final = frozenset(["false", "f", "no", "n", "0", "off"])
 _DEFAULTS: Final = _FALSE | {"", "-1", "0s", "0ms"}
+_DATE_OR_CLOCK: Final = re.compile(
+    r"(?<![0-9.])[0-9]{1,2}:[0-9]{2}(?![0-9a-f])|[0-9]:[0-9]{2}:[0-9]{2}|[0-9]{8}[t _-][0-9]{6}"
+    r"|^[0-9]{4}[/-][0-9]{2}[/-][0-9]{2}"
+)
+"""More lenient than the table reader, since a mapping can parse any form."""
+_MIN_EPOCH: Final = 10**9
 _NUMBER: Final = re.compile(r"([+-]?[0-9]{1,30}(?:[.,][0-9]{1,30})?(?:e[+-]?[0-9]{1,2})?) ?(?:[nuµμm]?s)?")
 
 
@@ -66,6 +53,8 @@ class Call(NamedTuple):
     key: str
     value: str
     """The result of a read, or the argument of a write."""
+    is_negative: bool
+    """Whether a read found nothing, or a write returned false."""
 
 
 class Row(NamedTuple):
@@ -78,7 +67,7 @@ def normalise(cell: Any) -> str:
     if isinstance(cell, int) and cell.bit_length() > _MAX_TEXT:
         return hex(cell)[:_MAX_TEXT]
     text = str(cell).strip()[:_MAX_TEXT].lower().removesuffix(".0")
-    return "" if text in _BLANK else text
+    return "" if _NULL.fullmatch(text) else text
 
 
 def parse_boolean(cell: str) -> bool | None:
@@ -102,6 +91,11 @@ def group_rows(rows: Iterable[Row], by: Callable[[Row], Hashable]) -> list[list[
     for row in rows:
         groups[by(row)].append(row)
     return list(groups.values())
+
+
+def group_by_case(rows: Iterable[Row]) -> list[list[Row]]:
+    """Group the rows for which a logger would use the same message or status."""
+    return group_rows(rows, lambda row: (row.call.function, row.call.is_negative))
 
 
 def collect_cells(rows: Iterable[Row]) -> set[str]:
@@ -157,8 +151,9 @@ class Sampler:
             else:
                 is_read = meaning.is_read_only or meaning.needs_result
             value = history.result[row] if is_read else history.argument[row]
-            texts = map(self._format, (history.process[row], history.key[row], value))
-            self._calls[row] = Call(row, function, meaning, bool(is_read), *texts)
+            process, key, text = map(self._format, (history.process[row], history.key[row], value))
+            is_negative = not text if is_read else self._format(history.result[row]) in _FALSE
+            self._calls[row] = Call(row, function, meaning, bool(is_read), process, key, text, is_negative)
         return self._calls[row]
 
     def _format(self, code: int) -> str:
@@ -207,6 +202,16 @@ class Sample:
     @cached_property
     def is_boolean(self) -> bool:
         return all(parse_boolean(cell) is not None for cell in self.cells)
+
+    @cached_property
+    def has_dates(self) -> bool:
+        return 2 * sum(bool(_DATE_OR_CLOCK.search(cell)) for cell in self.cells) > len(self.cells)
+
+    @cached_property
+    def has_epoch_times(self) -> bool:
+        """Whether the cells are large numbers that lie close together."""
+        numbers = [number for number in self.numbers.values() if number > 0]
+        return bool(numbers) and min(numbers) >= _MIN_EPOCH and max(numbers) < 1.01 * min(numbers)
 
     def mark(self, cells: Collection[str]) -> Mask:
         """Return a mask of all operations of the history that have one of these cells of the sample."""

@@ -10,9 +10,15 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.histories.unused_columns.clocks import has_dates, has_epoch_times
 from dscheck.histories.unused_columns.headers import Topic
-from dscheck.histories.unused_columns.sample import Row, Sample, collect_cells, group_rows, is_default
+from dscheck.histories.unused_columns.sample import (
+    Row,
+    Sample,
+    collect_cells,
+    group_by_case,
+    group_rows,
+    is_default,
+)
 from dscheck.histories.unused_columns.ties import CONCLUSIVE, SUGGESTIVE, Tie, estimate_chance, split_keys
 from dscheck.specifications.functions import ArgumentKind
 
@@ -31,7 +37,7 @@ def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     if topic is Topic.VERSION and _varies_within_a_key(sample):
         yield Tie(phrase="changes between the operations on a key, like a version")
-    elif _is_followed_by_reads(sample) and (not topic.is_descriptive or _count_rises(sample) >= _MANY):
+    elif _is_followed_by_reads(sample) and _outweighs_header(sample, topic):
         yield Tie(phrase="changes with each write and is repeated by reads, like a version")
 
 
@@ -41,31 +47,26 @@ def is_revision(sample: Sample, topic: Topic) -> bool:
         return topic is Topic.VERSION
     if _is_followed_by_reads(sample):
         return len(_pair_writes(sample)) >= _SEVERAL or _count_rises(sample) > 1
-    may_be_deadline = has_epoch_times(sample) or has_dates(sample)
+    may_be_deadline = sample.has_epoch_times or sample.has_dates
     return _count_rises(sample) >= _SEVERAL and not may_be_deadline
 
 
 def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a column that may divide each key into several objects, such as a tenant."""
-    if topic.is_descriptive or sample.history.micro is not None or not _varies_within_a_key(sample):
+    if topic in (Topic.PLACE, Topic.MEASURE, Topic.TIME) or sample.history.micro is not None:
         return
-    is_scope = topic is Topic.SCOPE
-    groups = group_rows(sample.filled, lambda row: row.call.function)
-    is_everywhere = len(groups) == len({row.call.function for row in sample.rows})
-    follows_function = all(len(collect_cells(rows)) == 1 for rows in groups)
-    is_shared = len(sample.cells) <= max(2, _MOST * len(sample.filled))
-    if not is_scope and (
-        follows_function or not is_everywhere or not is_shared or is_revision(sample, topic)
-    ):
+    if not _varies_within_a_key(sample) or (topic is not Topic.SCOPE and not _may_be_scope(sample, topic)):
         return
-    reading = partial(split_keys, sample.column, sample.codes)
-    yield Tie(
-        phrase="may be a part of the key",
-        role="key",
-        may_hide=is_scope or _reads_stay_within_cells(sample),
-        cleared_by=reading,
-        excused_by=reading,
-    )
+    chance = _estimate_separation(sample)
+    if topic is not Topic.CONTEXT or chance < CONCLUSIVE:
+        reading = partial(split_keys, sample.column, sample.codes)
+        yield Tie(
+            phrase="may be a part of the key",
+            role="key",
+            may_hide=topic is Topic.SCOPE or chance < SUGGESTIVE,
+            cleared_by=reading,
+            excused_by=reading,
+        )
 
 
 def find_repeated_values(sample: Sample, topic: Topic) -> Iterator[Tie]:
@@ -98,6 +99,13 @@ def find_repeated_keys(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     if sum(row.cell in keys for row in rows) >= _MOST * len(rows):
         yield Tie(phrase="names other keys", affected=np.ones(len(sample.history), np.bool_))
+
+
+def _outweighs_header(sample: Sample, topic: Topic) -> bool:
+    """Return whether cells that reads repeat are versions, although a trace id may travel with a value."""
+    if topic is Topic.TIME:
+        return len(_pair_writes(sample)) >= _SEVERAL
+    return not topic.is_descriptive or _count_rises(sample) >= _MANY
 
 
 def _varies_within_a_key(sample: Sample) -> bool:
@@ -136,6 +144,9 @@ def _is_followed_by_reads(sample: Sample) -> bool:
     changes = sum(one.cell != other.cell for one, other in pairs)
     if not changes or changes < (_NEARLY_ALL if len(pairs) > _MANY else _MOST) * len(pairs):
         return False
+    writes = {(row.call.key, row.cell, row.call.value) for pair in pairs for row in pair}
+    if len({(key, cell) for key, cell, _ in writes}) < _MOST * len(writes):
+        return False
     return _are_repeated(sample.gapless, by_key=True) or _are_repeated(sample.leading, by_key=False)
 
 
@@ -150,14 +161,25 @@ def _are_repeated(rows: Sequence[Row], *, by_key: bool) -> bool:
     return hits > 0 and hits >= (_MOST if len(reads) > _SEVERAL else 0.5) * len(reads)
 
 
-def _reads_stay_within_cells(sample: Sample) -> bool:
-    """Return whether reads return what was written under the same cell, more often than by coincidence."""
+def _may_be_scope(sample: Sample, topic: Topic) -> bool:
+    """Return whether all functions have the column, and share a few cells that do not just restate them."""
+    functions = {row.call.function for row in sample.rows}
+    return (
+        functions == {row.call.function for row in sample.filled}
+        and len(sample.cells) <= max(2, _MOST * len(sample.filled))
+        and any(len(collect_cells(rows)) > 1 for rows in group_by_case(sample.filled))
+        and not is_revision(sample, topic)
+    )
+
+
+def _estimate_separation(sample: Sample) -> float:
+    """Return how likely reads would return, by coincidence, what was written under their own cell."""
     writers = defaultdict(set)
     for row in sample.writes:
         writers[row.call.key, row.call.value].add(row.cell)
     reads = (row for row in sample.reads if row.call.value and (row.call.key, row.call.value) in writers)
     trials = [(row.cell, writers[row.call.key, row.call.value]) for row in reads]
-    return _estimate_coincidence(trials, sample) < SUGGESTIVE
+    return _estimate_coincidence(trials, sample)
 
 
 def _estimate_coincidence(trials: Sequence[tuple[str, Collection[str]]], sample: Sample) -> float:
