@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 import numpy as np
@@ -153,6 +154,8 @@ def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iter
     if tie.affected is not None:
         keys = frozenset(np.unique(history.key[tie.affected]).tolist()) if history.micro is None else None
         yield Suspect(cause, remedy, keys)
+    if tie.excused_by is not None:
+        yield Suspect(cause, remedy, frozenset(), partial(tie.excused_by, history))
 
 
 def _advise(header: str, tie: Tie, noun: str) -> str:

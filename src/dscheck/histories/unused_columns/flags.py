@@ -57,6 +57,8 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 def find_unread_writes(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a cell that marks writes whose values no read returns, while it returns those of other writes."""
+    if topic in (Topic.PLACE, Topic.MEASURE):  # a node that loses writes is a bug
+        return
     seen = {(row.call.key, row.call.value) for row in sample.reads}
     keys = {key for key, _ in seen}
     writes = [

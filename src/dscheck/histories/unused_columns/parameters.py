@@ -23,6 +23,8 @@ from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 
 _UNLIKELY: Final = 0.2
+_VARIED: Final = 3
+"""With fewer distinct numbers, a count of retries could fit as the amount by coincidence."""
 
 
 def find_result(sample: Sample, topic: Topic) -> Iterator[Tie]:
@@ -43,7 +45,7 @@ def find_result(sample: Sample, topic: Topic) -> Iterator[Tie]:
 def find_amount(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find numbers beside increments that have no argument, and would each count as 1."""
     rows = [row for row in sample.filled if _lacks_amount(row) and row.cell != "1"]
-    if rows and sample.numbers:
+    if sample.numbers and len(collect_cells(rows)) >= (_VARIED if topic.is_descriptive else 1):
         history = sample.history
         bare = history.calls(*{row.call.function for row in rows}) & (history.argument == NIL)
         yield Tie(
@@ -84,7 +86,7 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     groups = group_by_case(sample.writes)
     varied = [row for rows in groups if len(collect_cells(rows) - {""}) > 1 for row in rows]
-    if not varied:
+    if not varied or sum(row.cell in usual for row in sample.rows) < 2:
         return
     phrase = f"varies only for {format_functions(varied)}"
     unusual = ~sample.mark(usual)
@@ -97,9 +99,9 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 
 def _estimate_agreement(sample: Sample, usual: set[str], reads: int) -> float:
-    """Return how likely so many reads would all have the usual cell, if the cells were shuffled."""
+    """Return how likely all reads would agree with the first, if the cells were shuffled."""
     rows, matches = len(sample.rows), sum(row.cell in usual for row in sample.rows)
-    return math.prod((matches - drawn) / (rows - drawn) for drawn in range(reads))
+    return math.prod((matches - drawn) / (rows - drawn) for drawn in range(1, reads))
 
 
 def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> bool:

@@ -57,7 +57,7 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     if not _varies_within_a_key(sample) or (topic is not Topic.SCOPE and not _may_be_scope(sample, topic)):
         return
-    chance = _estimate_separation(sample)
+    chance = _estimate_separation(sample) if _is_interleaved(sample) else 1.0
     if topic is not Topic.CONTEXT or chance < CONCLUSIVE:
         reading = partial(split_keys, sample.column, sample.codes)
         yield Tie(
@@ -168,8 +168,15 @@ def _may_be_scope(sample: Sample, topic: Topic) -> bool:
         functions == {row.call.function for row in sample.filled}
         and len(sample.cells) <= max(2, _MOST * len(sample.filled))
         and any(len(collect_cells(rows)) > 1 for rows in group_by_case(sample.filled))
+        and not sample.has_dates
         and not is_revision(sample, topic)
     )
+
+
+def _is_interleaved(sample: Sample) -> bool:
+    """Return whether the cells alternate. If they only mark periods, reads stay within them anyway."""
+    changes = sum(one.cell != other.cell for one, other in pairwise(sample.leading))
+    return changes > 2 * len(collect_cells(sample.leading))
 
 
 def _estimate_separation(sample: Sample) -> float:
