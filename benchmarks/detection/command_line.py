@@ -1,0 +1,58 @@
+"""The command line of one version of dscheck, kept in one process to save its start-up time."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final, Self
+
+from benchmarks.process import BenchmarkError
+
+_CHILD: Final = Path(__file__).with_name("child.py")
+
+
+@dataclass(frozen=True)
+class Reply:
+    arguments: tuple[str, ...]
+    code: int
+    output: str
+
+
+class CommandLine:
+    """The dscheck that `python` has installed; by default, the one of this interpreter."""
+
+    def __init__(self, python: str | None = None) -> None:
+        self.python = python or sys.executable
+        environment = dict(os.environ)
+        if python:
+            environment.pop("PYTHONPATH", None)
+        try:
+            self._child = subprocess.Popen(
+                [self.python, "-P", _CHILD],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                env=environment,
+                text=True,
+            )
+        except OSError as error:
+            raise BenchmarkError(f"cannot start {self.python}: {error.strerror}") from None
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._child.kill()
+        self._child.communicate()
+
+    def run(self, *arguments: str | Path) -> Reply:
+        words = tuple(map(str, arguments))
+        try:
+            print(json.dumps(words), file=self._child.stdin, flush=True)
+            code, output = json.loads(self._child.stdout.readline())
+        except (BrokenPipeError, json.JSONDecodeError):
+            raise BenchmarkError(f"{self.python} gave no reply to: dscheck {' '.join(words)}") from None
+        return Reply(words, code, output)

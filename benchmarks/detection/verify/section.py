@@ -1,0 +1,143 @@
+"""Runs each twin with no option, with the unedited draft of a mapping, and with the shape's mapping."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+from typing import Final
+
+from benchmarks.detection.command_line import CommandLine, Reply
+from benchmarks.detection.outcomes import Outcome, Report, Trial, format_counts, format_share, format_table
+from benchmarks.detection.verify.rows import IRRELEVANT
+from benchmarks.detection.verify.shape import Shape
+from benchmarks.detection.verify.shapes import SHAPES
+from benchmarks.detection.verify.simulation import generate_twins
+from benchmarks.detection.verify.workloads import WORKLOADS
+
+NAMES: Final = tuple(SHAPES)
+SIZES: Final = (8, 20, 20, 50, 50, 120, 400)
+
+NO_OPTION: Final = "no option"
+DRAFT: Final = "unedited draft"
+MAPPING: Final = "mapping"
+
+
+@dataclass(frozen=True)
+class Case:
+    """One twin in one file."""
+
+    shape: Shape
+    path: Path
+    buggy: bool
+    has_data_type: bool
+
+
+Trials = dict[str, Trial]
+"""The runs of one case, by the way in which it was run."""
+
+
+def write_cases(shape: Shape, folder: Path, seed: int, *, quick: bool) -> Iterator[Case]:
+    """Write twins for each workload, with and without irrelevant fields; if `quick`, one small pair."""
+    variants = [(workload, variant) for workload in shape.workloads for variant in ("plain", "extras")]
+    if quick:
+        variants = [Random(f"{seed} {shape.name}").choice(variants)]
+    for workload, variant in variants:
+        label = f"{seed} {shape.name} {workload} {variant}"
+        random, store = Random(label), WORKLOADS[workload]
+        bug, size = random.choice(store.bugs), random.choice(SIZES)
+        twins = generate_twins(store, bug, min(size, 20) if quick else size, random)
+        extras = random.sample(list(IRRELEVANT), random.randint(2, 5)) if variant == "extras" else []
+        for buggy, calls in ((False, twins.correct), (True, twins.buggy)):
+            path = folder / f"{shape.name}-{workload}-{variant}-{bug if buggy else 'correct'}{shape.suffix}"
+            path.write_bytes(shape.export(calls, extras, label))
+            yield Case(shape, path, buggy, store.has_data_type)
+
+
+def _run_draft(case: Case, dscheck: CommandLine) -> Reply:
+    draft = case.path.with_suffix(".draft.py")
+    draft.unlink(missing_ok=True)
+    reply = dscheck.run("verify", case.path, "--draft-mapping", draft)
+    return dscheck.run("verify", case.path, "--mapping", draft) if reply.code == 0 else reply
+
+
+def run_case(case: Case, dscheck: CommandLine, *, mappings: bool) -> Trials:
+    replies = {NO_OPTION: dscheck.run("verify", case.path)}
+    if mappings:
+        replies[DRAFT] = _run_draft(case, dscheck)
+        replies[MAPPING] = dscheck.run("verify", case.path, "--mapping", case.shape.mapping)
+    return {way: Trial(case.buggy, reply) for way, reply in replies.items()}
+
+
+def _run_cases(cases: Sequence[Case], dscheck: CommandLine) -> list[Trials]:
+    mappings = "--draft-mapping" in dscheck.run("verify", "--help").output
+    return [run_case(case, dscheck, mappings=mappings) for case in cases]
+
+
+def is_right_unaided(trials: Trials) -> bool:
+    """Return whether the verdict is right with no option or, if there is none, with the draft."""
+    if trials[NO_OPTION].outcome is Outcome.NO_VERDICT and DRAFT in trials:
+        return trials[DRAFT].outcome.is_right
+    return trials[NO_OPTION].outcome.is_right
+
+
+def _format_counts(cases: Sequence[Case], versions: dict[str, list[Trials]]) -> str:
+    groups: dict[str, list[Trial]] = {}
+    for has_data_type, remark in ((True, ""), (False, "versions and expiry: ")):
+        for version, results in versions.items():
+            for case, trials in zip(cases, results, strict=True):
+                if case.has_data_type == has_data_type:
+                    for way, trial in trials.items():
+                        groups.setdefault(f"{remark}{version}{way}", []).append(trial)
+    return format_counts(groups)
+
+
+def _format_shares(cases: Sequence[Case], versions: dict[str, list[Trials]]) -> str:
+    rows = []
+    for version, results in versions.items():
+        criteria: dict[str, Callable[[Trials], bool]] = {NO_OPTION: lambda t: t[NO_OPTION].outcome.is_right}
+        if MAPPING in results[0]:
+            criteria[f"{NO_OPTION}, or else the {DRAFT}"] = is_right_unaided
+            criteria[MAPPING] = lambda t: t[MAPPING].outcome.is_right
+        for label, is_right in criteria.items():
+            by_shape: dict[str, list[bool]] = {}
+            for case, trials in zip(cases, results, strict=True):
+                if case.has_data_type:
+                    by_shape.setdefault(case.shape.name, []).append(is_right(trials))
+            shapes = [all(flags) for flags in by_shape.values()]
+            twins = [flag for flags in by_shape.values() for flag in flags]
+            rows.append([version + label, format_share(shapes), format_share(twins)])
+    return format_table(["right verdict", "shapes", "twins"], rows)
+
+
+def _find_regressions(cases: Sequence[Case], before: list[Trials], now: list[Trials]) -> list[Trial]:
+    return [
+        new[NO_OPTION]
+        for case, old, new in zip(cases, before, now, strict=True)
+        if case.has_data_type and old[NO_OPTION].outcome is Outcome.HOLDS and new[NO_OPTION].reply.code != 0
+    ]
+
+
+def measure(
+    names: Sequence[str],
+    folder: Path,
+    dscheck: CommandLine,
+    baseline: CommandLine | None,
+    *,
+    seed: int,
+    quick: bool,
+) -> Report:
+    cases = [case for name in names for case in write_cases(SHAPES[name], folder, seed, quick=quick)]
+    results = _run_cases(cases, dscheck)
+    versions, regressions, remarks = {"": results}, [], []
+    if baseline:
+        version = baseline.run("--version").output.split()[-1]
+        before = _run_cases(cases, baseline)
+        versions = {f"{version}, ": before} | versions
+        regressions = _find_regressions(cases, before, results)
+        remarks = [
+            f"Correct twins that hold with no option on {version}, and no longer do: {len(regressions)}."
+        ]
+    markdown = "\n\n".join([_format_counts(cases, versions), _format_shares(cases, versions), *remarks])
+    return Report(markdown, [trial for trials in results for trial in trials.values()], regressions)
