@@ -18,6 +18,8 @@ from benchmarks.detection.verify.workloads import WORKLOADS
 
 NAMES: Final = tuple(SHAPES)
 SIZES: Final = (8, 20, 20, 50, 50, 120, 400)
+TIME_LIMIT: Final = ("--time", "5s")
+"""A history whose times were not read can take hours. Reaching the limit counts as no verdict."""
 
 NO_OPTION: Final = "no option"
 DRAFT: Final = "unedited draft"
@@ -55,24 +57,23 @@ def write_cases(shape: Shape, folder: Path, seed: int, *, quick: bool) -> Iterat
             yield Case(shape, path, buggy, store.has_data_type)
 
 
-def _run_draft(case: Case, dscheck: CommandLine) -> Reply:
-    draft = case.path.with_suffix(".draft.py")
-    draft.unlink(missing_ok=True)
-    reply = dscheck.run("verify", case.path, "--draft-mapping", draft)
-    return dscheck.run("verify", case.path, "--mapping", draft) if reply.code == 0 else reply
+def run_case(case: Case, dscheck: CommandLine, *, mappings: bool, options: Sequence[str] = ()) -> Trials:
+    def verify(*more: str | Path) -> Reply:
+        return dscheck.run("verify", case.path, *more, *options)
 
-
-def run_case(case: Case, dscheck: CommandLine, *, mappings: bool) -> Trials:
-    replies = {NO_OPTION: dscheck.run("verify", case.path)}
+    replies = {NO_OPTION: verify()}
     if mappings:
-        replies[DRAFT] = _run_draft(case, dscheck)
-        replies[MAPPING] = dscheck.run("verify", case.path, "--mapping", case.shape.mapping)
+        draft = case.path.with_suffix(".draft.py")
+        draft.unlink(missing_ok=True)
+        drafting = dscheck.run("verify", case.path, "--draft-mapping", draft)
+        replies[DRAFT] = verify("--mapping", draft) if drafting.code == 0 else drafting
+        replies[MAPPING] = verify("--mapping", case.shape.mapping)
     return {way: Trial(case.buggy, reply) for way, reply in replies.items()}
 
 
 def _run_cases(cases: Sequence[Case], dscheck: CommandLine) -> list[Trials]:
     mappings = "--draft-mapping" in dscheck.run("verify", "--help").output
-    return [run_case(case, dscheck, mappings=mappings) for case in cases]
+    return [run_case(case, dscheck, mappings=mappings, options=TIME_LIMIT) for case in cases]
 
 
 def is_right_unaided(trials: Trials) -> bool:
