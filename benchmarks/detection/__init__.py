@@ -1,1 +1,1 @@
-"""How often dscheck finds a bug that is known by construction, and how often it reports one that is not there."""
+"""How often dscheck finds a bug that is known by construction, and how often it gives a false alarm."""

@@ -1,8 +1,8 @@
 """Concurrent clients of a correct store, and a scripted episode in which the buggy twin differs.
 
-Each call takes effect at one instant, so the correct twin is linearizable. That instant is at least `MARGIN` from both
-ends of the call, and calls that follow each other are as far apart. So an export may cut times and durations to whole
-milliseconds: that neither breaks the correct twin nor hides the bug.
+Each call takes effect at one instant, so the correct twin is linearizable. That instant is at least `MARGIN`
+from both ends of the call, and calls that follow each other are as far apart. So an export may cut times and
+durations to whole milliseconds: that neither breaks the correct twin nor hides the bug.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """The shapes, written from the tools' formats and independently of dscheck's readers.
 
-Each has a mapping of the same name in `../mappings/`. A shape changes only if it is unrealistic or wrongly labelled.
+Each has a mapping of the same name in `../mappings/`.
+A shape changes only if it is unrealistic or wrongly labelled.
 """
 
 from __future__ import annotations
