@@ -111,6 +111,7 @@ nav:
       - how-to/continuous-integration.md
       - how-to/follow.md
       - how-to/histories.md
+      - how-to/any-log.md
       - how-to/maelstrom.md
       - how-to/large-histories.md
       - how-to/record.md
