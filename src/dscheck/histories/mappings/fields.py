@@ -127,14 +127,14 @@ class UnreadFields:
     def add(self, records: Sequence[Any], *, is_logfmt: bool = False) -> None:
         """Add the next records, after the mapping has been applied to them.
 
-        A logfmt record has its pairs twice: as fields, and in its `text`. Only the former are listed.
+        A logfmt record has its pairs twice: as fields, and in its `text`. The form that the mapping does not
+        use is dropped.
         """
         self._is_logfmt |= is_logfmt
-        for record in records if is_logfmt else ():
-            words = record[_TEXT]
-            if isinstance(words, str):
-                words = split_fields(prefix) if (prefix := _strip_pairs(words)) else {}
-            record[_TEXT] = {name: word for name, word in words.items() if name not in record}
+        if is_logfmt and self.usage.read <= {_TEXT}:
+            records = [{_TEXT: record[_TEXT]} for record in records]
+        elif is_logfmt:
+            records = list(map(_drop_pairs_from_text, records))
         for path, column in _iter_unread(records, self.usage, ()):
             if path in self._parts or len(self._parts) < _MAX_FIELDS:
                 self._parts.setdefault(path, {})[self._count] = Column.of(column())
@@ -166,7 +166,7 @@ class UnreadFields:
 
     def _was_read(self, path: FieldPath) -> bool:
         usage = self.usage
-        if self._is_logfmt and (_TEXT in usage.read or path[0] in usage.nested.get(_TEXT, Usage()).read):
+        if self._is_logfmt and path[0] in usage.nested.get(_TEXT, Usage()).read:
             return True
         for name in path[:-1]:
             usage = usage.nested.get(name) or Usage()
@@ -190,8 +190,12 @@ def _iter_unread(
             yield (*path, name), list_cells
 
 
-def _strip_pairs(text: str) -> str:
-    return text.partition("=")[0].rpartition(" ")[0]
+def _drop_pairs_from_text(record: dict[Any, Any]) -> dict[Any, Any]:
+    words = record[_TEXT]
+    if isinstance(words, str):
+        prefix = words.partition("=")[0].rpartition(" ")[0]
+        words = split_fields(prefix) if prefix else {}
+    return {**record, _TEXT: {name: word for name, word in words.items() if name not in record}}
 
 
 def _list_cells(objects: Sequence[dict[Any, Any]], name: Any) -> list[Any]:
@@ -233,25 +237,20 @@ def fields_of(record: Any, name: Any, pattern: str | re.Pattern[str] | None = No
         query; or else the words of a text by index, with its `name=value` pairs. Quotes and square brackets
         enclose one word.
     """
-    original = getattr(record, "original", record)
-    value = original.get(name) if isinstance(original, Mapping) else original[name]
-    if type(value) is dict and pattern is None:
-        return dict(value) if original is record else record[name]
-    if isinstance(record, Record):
-        value = dict.get(record, name)  # the original has the fields of an earlier call
-    if pattern is None:
-        found = split_fields(value)
-    else:
+    value = dict.get(record, name) if isinstance(record, dict) else record[name]
+    if pattern is not None:
         match = re.search(pattern, "" if value is None else str(value))
-        found = (
-            {group: text for group, text in match.groupdict().items() if text is not None} if match else {}
-        )
-    if original is record:
+        groups = match.groupdict() if match else {}
+        found = {group: text for group, text in groups.items() if text is not None}
+    elif isinstance(value, dict):
+        return record[name]  # type: ignore[no-any-return]
+    else:
+        found = split_fields(value)
+    if not isinstance(record, Record | _Items):
         return found
     if found:
-        original[name] = found
-    usage = record.usage.enter(name) if isinstance(record, Record) else record.usage
-    tracked: Record = track(found, usage)
+        record.original[name] = found
+    tracked: Record = track(found, record.usage.enter(name) if isinstance(record, Record) else record.usage)
     return tracked
 
 

@@ -17,7 +17,7 @@ _DATE: Final = r"\d{4}[-/]\d\d[-/]\d\d \d\d:[\d:]++(?:[.,]\d++)?+(?: ?[+-][\d:]{
 _BRACKETS: Final = reduce(lambda inner, _: rf"[\[{{](?:[^\[\]{{}}]++|{inner})*+[\]}}]", range(4), "(?!)")
 """Square or curly brackets, nested up to four deep."""
 _WORD: Final = re.compile(
-    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?|({_DATE}|\S++)|(?<==))"""
+    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?|({_DATE}|\S++)|(?(1)|(?!)))"""
 )
 """An optional name, and a quoted, bracketed or plain word."""
 
