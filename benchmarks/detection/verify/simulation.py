@@ -67,6 +67,10 @@ class Store(ABC):
     @abstractmethod
     def apply(self, client: int, request: Request) -> Any: ...
 
+    def list_final_requests(self) -> list[Request]:
+        """Return what a test sends after all else."""
+        return []
+
 
 class Simulation:
     def __init__(self, store: Store, clients: int) -> None:
@@ -88,10 +92,11 @@ class Simulation:
             instant = start + self._draw_delay()
             free[client] = instant + self._draw_delay()
             slots.append((instant, client, start, free[client]))
+        timeouts = min(0.06, 4 / max(count, 1))  # each doubles the cost of a general search
         for instant, client, start, end in sorted(slots):
             self.store.now = instant
             request = self.store.choose(client)
-            outcome = self.random.choices(["ok", "fail", "unknown"], [90, 4, 6])[0]
+            outcome = self.random.choices(["ok", "fail", "unknown"], [0.96 - timeouts, 0.04, timeouts])[0]
             if outcome == "unknown" and request.function not in self.store.may_time_out:
                 outcome = "ok"
             self._execute(client, request, outcome, start, end)
@@ -146,4 +151,6 @@ def generate_twins(store: type[Store], bug: str, size: int, random: Random) -> T
     simulation.run_concurrently(before)
     getattr(simulation.store, bug)(simulation)
     simulation.run_concurrently(size - before)
+    for request in simulation.store.list_final_requests():
+        simulation.call(*request)
     return Twins(simulation.correct, simulation.buggy)

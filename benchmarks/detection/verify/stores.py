@@ -282,6 +282,9 @@ class Log(Store):
         self.positions[client] = len(self.records)
         return tuple(self.records[position:])
 
+    def list_final_requests(self) -> list[Request]:
+        return [Request("poll", self.key)]
+
     def offset_given_twice(self, run: Simulation) -> None:
         offset = run.call("send", self.key, self.new_value())
         run.call("send", self.key, self.new_value(), overlapping=True)

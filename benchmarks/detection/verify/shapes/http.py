@@ -146,7 +146,8 @@ def aws_alb(r: Row) -> str:
 @shape("set", ".log", lines, functions=_METHODS, slowdown=1_000)
 def s3_access(r: Row) -> str:
     """The objects of a bucket are the set. The time is the request's start, in whole seconds."""
-    head = f"79a59df900b949e5 {r.key} [{r.start.format(_COMMON_DATE)} +0000] {_address(r)} svc {r.hex(16).upper()}"
+    time = f"[{r.start.format(_COMMON_DATE)} +0000]"
+    head = f"79a59df900b949e5 {r.key} {time} {_address(r)} svc {r.hex(16).upper()}"
     request = f'REST.{r.f}.OBJECT {r.argument} "{r.f} /{r.key}/{r.argument} HTTP/1.1"'
     code = {200: "-", 404: "NoSuchKey", 429: "SlowDown", 504: "GatewayTimeout"}[r.http_status]
     return (
