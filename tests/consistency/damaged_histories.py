@@ -6,12 +6,12 @@ import csv
 import io
 import json
 import math
+from collections.abc import Iterator
 from copy import deepcopy
 from random import Random
 from typing import Any
 
 from dscheck.consistency.levels import NAMES, Family
-from dscheck.specifications.catalogue import SPECIFICATIONS
 
 Operation = dict[str, Any]
 
@@ -148,14 +148,12 @@ def _damage_value(value: Any, random: Random) -> Any:
     return value
 
 
-def choose_options(name: str, random: Random) -> list[str]:
-    """Return options of `verify`: often the data type, and often one level of any family."""
+def choose_checks(name: str, random: Random) -> Iterator[dict[str, Any]]:
+    """Yield options of `verify`: the default levels, and one level of each family."""
     datatype = name.partition("/")[0]
-    is_named = datatype in SPECIFICATIONS or datatype in ("list-append", "rw-register")
-    options = ["--model", datatype] if is_named and random.random() < 0.6 else []
-    if random.random() < 0.7:
-        options += ["--consistency", random.choice(NAMES[random.choice(list(Family))])]
-    return options
+    for levels in ([], *([random.choice(NAMES[family])] for family in Family)):
+        is_named = datatype != "mixed-objects" and random.random() < 0.6
+        yield {"model": datatype if is_named else None, "consistency": levels}
 
 
 def _list_events(operations: list[Operation]) -> list[Operation]:

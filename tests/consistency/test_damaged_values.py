@@ -2,40 +2,57 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from random import Random
+from typing import Any
 
 import pytest
 
 from command import dscheck
-from consistency.damaged_histories import DRAINED, FORMATS, HISTORIES, choose_options, damage
-from dscheck import Verdict, verify
+from consistency.damaged_histories import DRAINED, FORMATS, HISTORIES, choose_checks, damage
+from dscheck import DscheckError, History, Verdict, read, verify
+from dscheck.cli.outputs import render_json
+from dscheck.consistency.junit import render_junit
+from dscheck.histories.statistics.measuring import measure
+from dscheck.histories.statistics.page import render_page
+from dscheck.histories.statistics.terminal import format_statistics
+from dscheck.histories.writing import write
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from sampling import scale_count
 
 
-def iter_crashes(name: str, seed: int, folder: Path) -> Iterator[str]:
-    """Run the commands on one damaged history, and describe each that ends with an internal error."""
+def check_and_render(source: History | Path, **options: Any) -> None:
+    result = verify(source, **options)
+    list(result.lines())
+    for render in (render_json, render_junit, type(result).to_html):
+        render(result)
+
+
+def measure_and_render(history: History) -> None:
+    statistics = measure(history)
+    list(format_statistics(statistics))
+    render_json(statistics)
+    render_page(statistics)
+
+
+def iter_uses(name: str, seed: int, folder: Path) -> Iterator[Callable[[], object]]:
+    """Write a damaged history in some format, and yield what the commands would do with it."""
     random = Random(f"{name} {seed}")
     operations = DRAINED if name == "total-queue" and seed % 2 else HISTORIES[name]
     file = folder / random.choice(["own.jsonl", "own.jsonl", *FORMATS])
     file.write_text(FORMATS[file.name](damage(operations, random)))
-    reports = ["--force", "--json", folder / "out.json", "--html", folder / "out.html"]
-    target = folder / random.choice(["out.jsonl", "out.edn", "out.csv"])
-    target.unlink(missing_ok=True)
-    checks = [["verify", file, *choose_options(name, random), *reports] for _ in range(3)]
-    commands = [
-        *([*check, "--junit", folder / "out.xml"] for check in checks),
-        random.choice([["stats", file, *reports], ["convert", file, target, "--lossy"]]),
-    ]
-    if random.random() < 0.05:
-        commands.append(["verify", file, "--disk", folder / "disk"])
-    for command in commands:
-        result = dscheck(*command)
-        if result.exit_code not in range(5) or not isinstance(result.exception, SystemExit | None):
-            text = file.read_text()[:2000]
-            yield f"seed {seed}: {' '.join(map(str, command))}\n{text}\n{result.output}{result.exception!r}"
+    try:
+        history = read(file)
+    except DscheckError:
+        return
+    yield from (partial(check_and_render, history, **options) for options in choose_checks(name, random))
+    target = folder / random.choice(["out.jsonl", "out.edn", "out.json"])
+    yield random.choice([partial(measure_and_render, history), partial(write, history, target, lossy=True)])
+    if random.random() < 0.1:
+        yield partial(check_and_render, file, disk=folder / "disk")
 
 
 def test_every_data_type_has_a_history():
@@ -58,4 +75,6 @@ def test_the_undamaged_histories_hold(name):
 @pytest.mark.parametrize("name", HISTORIES)
 def test_damaged_values_never_crash(name, tmp_path):
     for seed in range(scale_count(40)):
-        assert next(iter_crashes(name, seed, tmp_path), "") == ""
+        for use in iter_uses(name, seed, tmp_path):
+            with suppress(DscheckError):
+                use()

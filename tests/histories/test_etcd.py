@@ -66,9 +66,11 @@ def test_single_step_requests_become_key_value_operations(tmp_path: Path) -> Non
         (1, "get", "ok", "x", None, "1"),
         (1, "get", "ok", "y", None, None),
         (1, "put", "info", "x", "2", None),
+        (1, "get", "ok", "x", None, "1"),
     ]
     assert [doubt.reason for doubt in history.account.doubts] == [
-        "a violation may be hidden in 1 read (of a range or an earlier revision)"
+        "a violation may be hidden in 1 revision, 1 range read "
+        "(they cannot be replayed: line 30 has no revision)"
     ]
 
 
@@ -100,5 +102,6 @@ def test_leased_keys_are_omitted(tmp_path: Path) -> None:
     )
     assert [history.operation(row).key for row in range(len(history))] == ["y"]
     assert [doubt.reason for doubt in history.account.doubts] == [
-        "a violation may be hidden in 2 operations (on 1 key with a lease, which may expire)"
+        "a violation may be hidden in 2 revisions, 2 leased operations "
+        "(they cannot be replayed: line 31 has no revision)"
     ]

@@ -1,26 +1,31 @@
-"""The `operations.json` that etcd's robustness tests write for Porcupine.
+"""The `operations.json` files that etcd's robustness tests write for Porcupine, one for each client.
 
 An operation has ClientId, Input, Call, Output and Return. Requests are read as puts, gets and deletes, or as
 transactions if any request has several steps. Conventions:
 
-* A request that returned an error is indeterminate.
-* Revisions and transaction conditions are ignored. A transaction consists of the branch that was taken.
-* A key that was ever put with a lease is omitted, because the expiry of the lease deletes it.
-* Range reads, reads of an earlier revision, and requests without a key are omitted.
+* A request that returned an error is indeterminate. A transaction consists of the branch that was taken.
+* No data type has revisions, conditions, ranges or leases. They are replayed in `etcd_revisions.py` instead,
+  and are a doubt unless that explains every response.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
+from dscheck.common.account import Account, Exercise, Omission
 from dscheck.common.formatting import plural
-from dscheck.histories.accounting import count_omission, name_omission, with_account
+from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.json_objects import Object, parse_first_objects, read_objects
-from dscheck.histories.history import INFO, OK, History
+from dscheck.histories.formats.etcd_requests import Delete, Put, Range, Request, Step, parse_request
+from dscheck.histories.formats.etcd_revisions import Mismatch, find_mismatch, may_write
+from dscheck.histories.formats.json_objects import parse_first_objects, read_objects
+from dscheck.histories.history import INFO, OK, History, Suspect
+from dscheck.histories.locations import find_common_folder, get_line_offset, unpack_errors, unpack_lines
 
 NAME: Final = "etcd"
 SUMMARY: Final = "operations.json of etcd's robustness tests: ClientId, Input, Call, Output, Return"
@@ -28,107 +33,145 @@ SUMMARY: Final = "operations.json of etcd's robustness tests: ClientId, Input, C
 _FIELDS: Final = {"ClientId", "Input", "Call", "Return"}
 _FIX: Final = "each operation needs ClientId, Input, Call, Output and Return"
 _FUNCTIONS: Final = {"r": "get", "w": "put", "delete": "delete"}
+_OPERATION_START: Final = re.compile(rb'\s*\{\s*"ClientId":\s*\d+,\s*"Input":\s*\{\s*"Type":')
+"""For a first operation that is longer than the head of its file."""
+_WATCH_FILE: Final = "watch.json"
+_WATCH_START: Final = re.compile(rb'\s*\{\s*"Request":\s*\{[^{}]*"WithProgressNotify"')
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file by the fields of its first operation."""
+    """Score the file by the fields of its first operation. A report's watches belong to it too."""
     first = next(parse_first_objects(head), {})
     request = first.get("Input")
-    return 98 if first.keys() >= _FIELDS and isinstance(request, dict) and "Type" in request else 0
+    has_fields = first.keys() >= _FIELDS and isinstance(request, dict) and "Type" in request
+    return 98 if has_fields or _OPERATION_START.match(head) or _WATCH_START.match(head) else 0
 
 
 def read(path: Path) -> History:
     """Read the file. Raises HistoryError, with the line, if it is malformed."""
-    requests, leased = [], set[str]()
-    operations = read_objects(path)
+    return _build_history(path.name, list(_iter_requests(path, 0)))
+
+
+def read_many(paths: Sequence[Path]) -> History:
+    """Read the files of a report's clients, which share a clock."""
+    files = [path for path in paths if not path.name.startswith(_WATCH_FILE)]
+    watches = count_omission(len(paths) - len(files), "file", "of watch events", ignored=True)
+    with unpack_errors(files or paths):
+        requests = [
+            request
+            for number, path in enumerate(files)
+            for request in _iter_requests(path, get_line_offset(number))
+        ]
+        history = _build_history(find_common_folder(paths).name, requests)
+    return with_account(unpack_lines(history, files), left_out=[watches], warn=False)
+
+
+def _iter_requests(path: Path, line_offset: int) -> Iterator[Request]:
+    try:
+        operations = read_objects(path)
+    except HistoryError as error:
+        raise error.with_file(path) from error.__cause__
     for operation, line in zip(operations.objects, operations.lines, strict=True):
         try:
-            response = operation.get("Output") or {"Error": "none"}
-            steps = list(_iter_steps(operation["Input"], None if response.get("Error") else response))
-            leased |= {step["Put"]["Key"] for step, _ in steps if step.get("Put", {}).get("LeaseID")}
-            micro = [_to_micro(step, result) for step, result in steps]
-            client, times = operation["ClientId"], (int(operation["Call"]), int(operation["Return"]))
-        except (AttributeError, KeyError, TypeError, ValueError) as error:
-            problem = f"invalid etcd operation: {type(error).__name__} {error}"
-            raise HistoryError(problem, file=path, line=line, fix=_FIX) from None
-        requests.append((client, micro, INFO if response.get("Error") else OK, times, line))
-    kept = [
-        (client, [access for access in micro if access and access[1] not in leased], *rest)
-        for client, micro, *rest in requests
-    ]
-    builder = _add_operations(Builder(path.name, NAME), [operation for operation in kept if operation[1]])
-    accesses = [access for _, micro, *_ in requests for access in micro]
-    remedy = "record a run without them"
-    left_out = [
-        name_omission("field", ["Revision", "Conditions"]),
-        count_omission(sum(not micro for _, micro, *_ in requests), "request", "without a key"),
-        count_omission(
-            accesses.count(None), "read", "of a range or an earlier revision", remedy=remedy, may_hide=True
-        ),
-        count_omission(
-            sum(bool(access and access[1] in leased) for access in accesses),
-            "operation",
-            f"on {plural(len(leased), 'key')} with a lease, which may expire",
-            remedy=remedy,
-            may_hide=True,
-        ),
-    ]
-    return with_account(builder.build(), left_out=left_out)
+            yield parse_request(operation, line_offset + line)
+        except (AttributeError, KeyError, OverflowError, TypeError, ValueError) as error:
+            problem = f"{error} is missing" if isinstance(error, KeyError) else str(error)
+            raise HistoryError(f"invalid etcd operation: {problem}", file=path, line=line, fix=_FIX) from None
 
 
-def _add_operations(builder: Builder, operations: Sequence[Any]) -> Builder:
+def _build_history(name: str, requests: Sequence[Request]) -> History:
+    steps = [step for request in requests for step in request.steps]
+    leased = {step.key for step in steps if isinstance(step, Put) and step.lease}
+    mismatch = find_mismatch(requests)
+    operations = [
+        (request, [micro for micro in map(_to_micro, request.steps) if micro and micro[1] not in leased])
+        for request in requests
+    ]
+    if mismatch is not None:
+        written = dict.fromkeys(
+            step.key for step in steps if isinstance(step, Put) and step.key not in leased
+        )
+        operations += _split_range_read(mismatch.request, list(written))
+    history = _add_operations(Builder(name, NAME), [operation for operation in operations if operation[1]])
+    keyless = sum(not request.has_keys for request in requests)
+    left_out = [count_omission(keyless, "request", "without a key", ignored=True)]
+    if mismatch is None:
+        replayed = Exercise("replayed request", len(requests) - keyless)
+        history = replace(history, account=Account(exercised=(replayed,)))
+    else:
+        left_out += _list_unchecked(requests, leased, mismatch)
+    return with_account(
+        replace(history, suspects=_suspect_missing_clients(requests)), left_out=left_out, warn=False
+    )
+
+
+def _list_unchecked(requests: Sequence[Request], leased: set[str], mismatch: Mismatch) -> list[Omission]:
+    """Return what only the replay could have checked."""
+    steps = [step for request in requests for step in request.steps]
+    accesses = [_to_micro(step) for step in steps]
+    counts = {
+        "revision": sum(bool(request.revision) for request in requests),
+        "condition": sum(len(request.conditions) for request in requests),
+        "range read": sum(
+            isinstance(step, Range) and bool(step.end or not _to_micro(step)) for step in steps
+        ),
+        "leased operation": sum(bool(access and access[1] in leased) for access in accesses),
+    }
+    what = ", ".join(plural(count, noun) for noun, count in counts.items() if count)
+    reason = f"they cannot be replayed: line {mismatch.request.line:,} {mismatch.problem}"
+    remedy = "give the whole report folder; if you did, examine that response, which may show a bug in etcd"
+    return [Omission(what, sum(counts.values()), reason, remedy, may_hide_violation=True)]
+
+
+def _suspect_missing_clients(requests: Sequence[Request]) -> tuple[Suspect, ...]:
+    """Return a suspect if there are more revisions than the requests could have created."""
+    newest = max((request.revision for request in requests), default=0)
+    if newest - 1 <= sum(map(may_write, requests)):
+        return ()
+    cause = f"writes that are missing: the files have too few to reach revision {newest:,}"
+    return (Suspect(cause, "give the report's folder, with the files of all clients"),)
+
+
+def _split_range_read(request: Request, keys: Sequence[str]) -> Iterator[tuple[Request, list[Micro]]]:
+    """Yield the reads of single keys that a read of a range implies, as if by concurrent clients."""
+    for read in request.steps if not may_write(request) else ():
+        if isinstance(read, Range) and read.end and not (read.revision or read.keys_only):
+            entries = read.entries or {}
+            last = max(entries) if 0 < read.limit <= len(entries) else None
+            covered = (key for key in keys if read.covers(key) and (last is None or key <= last))
+            for number, key in enumerate(covered, 1):
+                client = f"{request.client}.{number}"
+                value = entries[key].value if key in entries else None
+                yield request._replace(client=client), [("r", key, value)]
+
+
+def _add_operations(builder: Builder, operations: Sequence[tuple[Request, list[Micro]]]) -> History:
     """Add single-key operations if every request has one step, and transactions otherwise."""
     if not operations:
         raise HistoryError("no operation accesses a key", fix=_FIX)
-    is_single = all(len(micro) == 1 for _, micro, *_ in operations)
-    for client, micro, outcome, (start, end), line in operations:
-        if not is_single:
+    is_single = all(len(micro) == 1 for _, micro in operations)
+    for request, micro in operations:
+        client, start, line = request.client, request.start, request.line
+        outcome, result = OK if request.is_answered else INFO, None
+        if is_single:
+            ((kind, key, value),) = micro
+            argument, result = (None, value) if kind == "r" else (value, None)
+            handle = builder.invoke(client, _FUNCTIONS[kind], argument, key=key, at=start, line=line)
+        else:
             handle = builder.invoke(client, "txn", at=start, line=line, micro=micro)
-            builder.respond(handle, outcome=outcome, at=max(start, end))
-            continue
-        ((kind, key, value),) = micro
-        argument, result = (None, value) if kind == "r" else (value, None)
-        handle = builder.invoke(client, _FUNCTIONS[kind], argument, key=key, at=start, line=line)
-        builder.respond(handle, result, outcome=outcome, at=max(start, end))
-    return builder
+        builder.respond(handle, result, outcome=outcome, at=request.end)
+    return builder.build()
 
 
-def _iter_steps(request: Object, response: Object | None) -> Iterator[tuple[Object, Object]]:
-    """Yield each step of a request with its result. Without a response, yield the steps that may have run."""
-    if request["Type"] == "range":
-        yield (
-            {"Type": "range-operation", "Range": request["Range"]},
-            {} if response is None else response["Range"],
-        )
-    elif request["Type"] == "txn":
-        txn, reply = request["Txn"], {} if response is None else response["Txn"]
-        branches = [txn.get(name) or [] for name in ("OperationsOnSuccess", "OperationsOnFailure")]
-        if response is None and all(any("Range" not in step for step in branch) for branch in branches):
-            raise ValueError("both branches of the transaction write, and it has no response")
-        steps = branches[bool(reply.get("Failure"))] if response else [*branches[0], *branches[1]]
-        yield from zip(steps, reply.get("Results") or [{}] * len(steps), strict=True)
-
-
-def _to_micro(step: Object, result: Object) -> Micro | None:
-    """Convert a step into a micro-operation.
-
-    Return None for a range read or a read of an earlier revision.
-    """
-    match step["Type"]:
-        case "put-operation":
-            return "w", step["Put"]["Key"], _extract_value(step["Put"]["Value"])
-        case "delete-operation":
-            return "delete", step["Delete"]["Key"], None
-        case "range-operation":
-            request = step["Range"]
-            if request.get("End") or request.get("Revision"):
-                return None
-            pairs = (result.get("RangeResponse") or result).get("KVs") or ()
-            return "r", request["Start"], _extract_value(pairs[0]["Value"]) if pairs else None
-        case other:
-            raise ValueError(f"unknown operation type {other}")
-
-
-def _extract_value(stored: Object) -> Any:
-    """Return the string, or the hash that etcd records in place of a long one."""
-    return f"hash {stored['Hash']}" if stored.get("Hash") and not stored.get("Value") else stored["Value"]
+def _to_micro(step: Step) -> Micro | None:
+    """Convert a step into a micro-operation; a range stands for its first key. None if there is none."""
+    if isinstance(step, Put):
+        return "w", step.key, step.value
+    if isinstance(step, Delete):
+        return "delete", step.key, None
+    if not isinstance(step, Range) or step.revision or step.keys_only:
+        return None
+    if step.entries:
+        key, entry = next(iter(step.entries.items()))
+        return "r", key if step.end else step.key, entry.value
+    return None if step.end else ("r", step.key, None)
