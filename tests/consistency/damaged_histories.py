@@ -61,7 +61,12 @@ HISTORIES: dict[str, list[Operation]] = {
         call("zrem", "a", 1),
         call("zcard", None, 0),
     ],
-    "append-list": [call("append", 1), call("read", None, [1]), call("append", 2), call("read", None, [1, 2])],
+    "append-list": [
+        call("append", 1),
+        call("read", None, [1]),
+        call("append", 2),
+        call("read", None, [1, 2]),
+    ],
     "log": [
         call("assign", [0]),
         call("send", "a", 0, 0),
@@ -207,7 +212,9 @@ def _to_csv(operations: list[Operation]) -> str:
 
 def _to_jepsen_log(operations: list[Operation]) -> str:
     fields = ("process", "type", "f", "value")
-    return "".join("\t".join(_to_edn(one[name]) for name in fields) + "\n" for one in _list_events(operations))
+    return "".join(
+        "\t".join(_to_edn(one[name]) for name in fields) + "\n" for one in _list_events(operations)
+    )
 
 
 FORMATS = {

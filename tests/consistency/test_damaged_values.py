@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
@@ -12,7 +13,7 @@ from typing import Any
 import pytest
 
 from command import dscheck
-from consistency.damaged_histories import DRAINED, FORMATS, HISTORIES, choose_checks, damage
+from consistency.damaged_histories import DRAINED, FORMATS, HISTORIES, call, choose_checks, damage, txn
 from dscheck import DscheckError, History, Verdict, read, verify
 from dscheck.cli.outputs import render_json
 from dscheck.consistency.junit import render_junit
@@ -78,3 +79,30 @@ def test_damaged_values_never_crash(name, tmp_path):
         for use in iter_uses(name, seed, tmp_path):
             with suppress(DscheckError):
                 use()
+
+
+@pytest.mark.parametrize(
+    ("operation", "options", "message"),
+    [
+        (call("transfer"), [], "transfer needs a map with from, to and .* combine them in a mapping"),
+        (call("transfer", [{}, "b", 1]), [], "transfer needs a map with from, to and a numeric amount"),
+        (call("cas", [1]), ["--consistency", "eventual"], r"cas needs \[old, new\], not \[1\]"),
+        (call("add", "1"), ["--model", "counter", "--consistency", "convergent"], "add needs a number"),
+        (call("poll", None, "a"), ["--model", "log"], r"poll must return a list of \[offset, value\]"),
+        (call("send", [["send", 0]]), [], r'a send must be \["send", key, value\]'),
+        (txn(["scan", "*", 3]), [], "scan must return a map from key to value, not 3"),
+    ],
+)
+def test_the_message_has_the_place_and_the_expected_shape(operation, options, message, tmp_path):
+    file = tmp_path / "own.jsonl"
+    file.write_text(FORMATS[file.name]([{**operation, "process": 0, "call": 1, "return": 2}]))
+    result = dscheck("verify", file, *options)
+    assert result.exit_code == 4
+    assert re.search(rf"own.jsonl, line 1: {message}", result.output), result.output
+
+
+def test_a_session_level_on_a_counter_names_convergent():
+    operations = [{**one, "process": 0, "call": n, "return": n} for n, one in enumerate(HISTORIES["counter"])]
+    with pytest.raises(DscheckError, match="no versions for eventual to compare: request convergent"):
+        verify(operations, consistency=["eventual"])
+    assert verify(operations, consistency=["convergent"])

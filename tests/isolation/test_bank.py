@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
@@ -140,3 +141,27 @@ def build_keyed_bank(*steps: tuple[str, str | None, Any, Any]) -> History:
 def test_incomparable_totals_prove_nothing(history: History) -> None:
     assert {result.verdict for result in check(history)} <= {Verdict.UNDECIDED, Verdict.HOLDS}
     assert check(history, ["constant-total"])[0].verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.parametrize(
+    ("format", "last", "total", "strict"),
+    [
+        ("jepsen-edn", {1: 10}, Verdict.HOLDS, Verdict.HOLDS),
+        ("jepsen-edn", {1: 8}, Verdict.VIOLATED, Verdict.VIOLATED),
+        ("jepsen-edn", {0: 1, 1: 9}, Verdict.HOLDS, Verdict.UNDECIDED),
+        ("csv", {1: 8}, Verdict.UNDECIDED, Verdict.UNDECIDED),
+    ],
+)
+def test_an_account_that_jepsen_omits_is_empty(
+    format: str, last: Any, total: Verdict, strict: Verdict
+) -> None:
+    result = verify(replace(build_bank({0: 10}, last, moved=10), format=format))
+    assert (result.level_result("constant-total").verdict, result.verdict) == (total, strict)
+
+
+@pytest.mark.parametrize("format_balances", BALANCE_FORMATS)
+@pytest.mark.parametrize("model", [None, "bank"])
+def test_a_nil_balance_is_a_violation(format_balances: Callable[[list[Any]], Any], model: str | None) -> None:
+    result = verify(build_bank(format_balances([5, 5]), format_balances([4, None]), moved=1), model=model)
+    assert result.verdict is Verdict.VIOLATED
+    assert model or "read nil as the balance of account" in str(result)

@@ -21,6 +21,8 @@ NEW_VALUE_WARNING: Final = (
 )
 
 
+_MAX_FLOAT: Final = 10**290
+
 _Amounts = npt.NDArray[np.float64]
 
 
@@ -51,11 +53,11 @@ def _mark_reachable(history: History, rows: Codes) -> npt.NDArray[np.bool_] | No
     values = _decode(history, history.result[rows])
     if not all(map(is_number, values)) or set(values) <= {0, 1}:
         return None
-    results, amounts = np.array(values, np.float64), _compute_amounts(history)
+    results, amounts = _to_floats(values), _compute_amounts(history)
     if (results == np.abs(amounts[rows])).all():
         return None
     below, above = _compute_bounds(history, amounts, rows)
-    start = float(history.hints.get("initial") or 0)
+    start = _to_floats([history.hints.get("initial")])[0]
     possible: npt.NDArray[np.bool_] = (start + below <= results) & (results <= start + above)
     return possible
 
@@ -110,6 +112,9 @@ def drop_update_results(history: History) -> History:
     return replace(history, result=np.where(changes, NIL, history.result), account=account)
 
 
+_MAX_FLOAT = 10**290
+
+
 def mark_updates_with_results(history: History) -> npt.NDArray[np.bool_]:
     is_change = np.isin(history.functions, CHANGES)[history.function]
     mask: npt.NDArray[np.bool_] = is_change & (history.outcome == OK) & (history.result != NIL)
@@ -123,9 +128,15 @@ def _compute_amounts(history: History) -> _Amounts:
         rows = np.flatnonzero((history.function == number) & (history.outcome != FAIL))
         if name != "read":
             amounts = [1 if value is None else value for value in _decode(history, history.argument[rows])]
-            deltas[rows] = np.array([amount if is_number(amount) else 0 for amount in amounts], np.float64)
+            deltas[rows] = _to_floats(amounts)
             deltas[rows] *= -1 if name == "dec" else 1
     return deltas
+
+
+def _to_floats(values: list[Any]) -> _Amounts:
+    """Convert numbers to floats whose sums stay finite, and other values to 0."""
+    clamped = [max(-_MAX_FLOAT, min(value, _MAX_FLOAT)) if is_number(value) else 0 for value in values]
+    return np.array(clamped, np.float64)
 
 
 def _decode(history: History, codes: Codes) -> list[Any]:

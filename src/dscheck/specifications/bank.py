@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import TypedMap, same, sort_canonically, typed_key, typed_map
@@ -29,12 +29,14 @@ from dscheck.specifications.specification import (
     format_literal,
 )
 
+_TRANSFER_FIELDS: Final = ("from", "to", "amount")
+
 
 class Bank(Specification):
     """Accounts with numeric balances.
 
     `read` returns all balances, as a map by account or as a list for the accounts 0, 1, ...; the result None
-    is ignored. `total` returns their sum. `transfer` takes a map with the keys from, to and amount, or a list
+    is ignored, but a balance of None is wrong. `total` returns their sum. `transfer` takes a map with the keys from, to and amount, or a list
     of these three. It needs sufficient funds unless `overdraft` is set; the result False means that they were
     insufficient. An account that is in neither a read nor the initial balances does not exist, and a transfer
     to it fails.
@@ -66,6 +68,8 @@ class Bank(Specification):
         return BalanceConstraints() if start is None else _to_state(_normalise_names(start))
 
     def step(self, state: Any, call: Call) -> Any:
+        if call.function == "read" and list_nil_balances(call.result):
+            return REFUSED
         if call.function == "read" and call.result is not UNKNOWN:
             result = parse_balances(call.result)
             call = replace(call, result=UNKNOWN if result is None else _normalise_names(result))
@@ -104,17 +108,17 @@ class Bank(Specification):
 
     def validate_call(self, call: Call) -> str | None:
         if call.function == "read":
-            if call.result in (None, UNKNOWN) or parse_balances(call.result) is not None:
+            result = call.result
+            if result in (None, UNKNOWN) or parse_balances(result) is not None or list_nil_balances(result):
                 return None
             return f"read must return balances by account, not {format_literal(call.result)}"
         if call.function == "total":
             return None
         argument = call.argument
         if isinstance(argument, Mapping):
-            amounts = [argument["amount"]] if {"from", "to", "amount"} <= argument.keys() else []
-        else:
-            amounts = [argument[2]] if isinstance(argument, tuple) and len(argument) == 3 else []
-        if any(map(is_number, amounts)):
+            argument = tuple(argument[name] for name in _TRANSFER_FIELDS if name in argument)
+        is_triple = isinstance(argument, tuple) and len(argument) == 3
+        if is_triple and _is_account(argument[:2]) and is_number(argument[2]):
             return None
         return describe_bad_argument(call, "a map with from, to and a numeric amount, or a list of these")
 
@@ -218,23 +222,32 @@ class BalanceConstraints:
 
 def parse_balances(value: Any) -> Mapping[Any, Any] | None:
     """Parse balances given as a map, as its pairs, or as a list indexed by account; None otherwise."""
-    if (
-        isinstance(value, tuple)
-        and value
-        and all(isinstance(item, tuple) and len(item) == 2 for item in value)
-    ):
-        value = dict(value)
-    if isinstance(value, tuple):
-        value = dict(enumerate(value))
-    is_valid = isinstance(value, Mapping) and all(map(is_number, value.values()))
-    return value if is_valid else None
+    accounts = _parse_accounts(value)
+    return accounts if accounts is not None and all(map(is_number, accounts.values())) else None
+
+
+def list_nil_balances(value: Any) -> list[Any]:
+    """Return the accounts that have nil in place of a balance, if all other balances are numbers."""
+    accounts = _parse_accounts(value) or {}
+    is_valid = all(balance is None or is_number(balance) for balance in accounts.values())
+    return [account for account, balance in accounts.items() if balance is None and is_valid]
+
+
+def _parse_accounts(value: Any) -> Mapping[Any, Any] | None:
+    if not isinstance(value, tuple):
+        return value if isinstance(value, Mapping) else None
+    are_pairs = all(isinstance(item, tuple) and len(item) == 2 and _is_account(item[0]) for item in value)
+    return dict(value) if are_pairs else dict(enumerate(value))
+
+
+def _is_account(name: Any) -> bool:
+    return all(map(_is_account, name)) if isinstance(name, tuple) else isinstance(name, Hashable)
 
 
 def parse_transfer(argument: Any) -> tuple[Any, Any, Number]:
     """Return a transfer's source, target and amount. A negative amount reverses the direction."""
-    fields = ("from", "to", "amount")
     source, target, amount = (
-        (argument[name] for name in fields) if isinstance(argument, Mapping) else argument
+        (argument[name] for name in _TRANSFER_FIELDS) if isinstance(argument, Mapping) else argument
     )
     source, target = account_name(source), account_name(target)
     quantity = to_number(amount)

@@ -16,6 +16,8 @@ import numpy.typing as npt
 
 from dscheck.histories.history import OK, History, Operation
 from dscheck.histories.values import NIL
+from dscheck.specifications.numbers import is_number
+from dscheck.specifications.specification import format_literal
 
 STEPS: Final = ("send", "poll")
 
@@ -31,6 +33,11 @@ class LogRecord(NamedTuple):
     """The code of its value."""
 
 
+class _MalformedStepError(ValueError):
+    def __init__(self, expected: str, value: Any) -> None:
+        super().__init__(f"{expected}, not {format_literal(value)}")
+
+
 def has_transactions(history: History) -> bool:
     """Whether the history's transactions operate on a log, going by the first one."""
     arguments = history.argument[history.calls("txn") & (history.argument != NIL)]
@@ -42,7 +49,7 @@ def mark_polls(history: History) -> npt.NDArray[np.bool_]:
     is_poll = history.calls("poll")
     for row in np.flatnonzero(history.calls("txn")):
         steps = history.values.value(int(history.argument[row]))
-        is_poll[row] = steps is None or any(step[0] == "poll" for step in steps)
+        is_poll[row] = not are_steps(steps) or any(step[0] == "poll" for step in steps)
     return is_poll
 
 
@@ -75,7 +82,7 @@ def date_assignments(history: History) -> dict[tuple[int, str], int]:
 def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]:
     """Return the sent and the polled records, each in invocation order.
 
-    Raises HistoryError for a transaction with any other kind of step.
+    Raises HistoryError for a malformed step, and for a transaction with any other kind of step.
     """
     sent, polled = list[LogRecord](), list[LogRecord]()
     for row in range(len(history)):
@@ -86,7 +93,11 @@ def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]
                 "a transaction on a log has a step other than send and poll",
                 fix='the valid steps are ["send", key, value] and ["poll"]',
             )
-        for step, key, offset, value in _parse_steps(operation):
+        try:
+            records = list(_parse_steps(operation))
+        except _MalformedStepError as error:
+            raise history.error_at(row, str(error)) from None
+        for step, key, offset, value in records:
             target = sent if step == "send" else polled
             target.append(LogRecord(row, "" if key is None else str(key), offset, history.values.code(value)))
     return sent, polled
@@ -104,13 +115,24 @@ def _parse_steps(operation: Operation) -> Iterator[tuple[str, Any, int | None, A
             steps = (("send", operation.key, (operation.result, operation.argument)),)
     for step, *rest in steps:
         if step == "send":
+            if len(rest) != 2:
+                raise _MalformedStepError('a send must be ["send", key, value]', (step, *rest))
             key, value = rest
-            has_offset = is_ok and isinstance(value, tuple) and len(value) == 2
+            has_offset = is_ok and _is_record(value)
             yield (step, key, *(value if has_offset else (None, value)))
         elif step == "poll" and is_ok and rest and rest[0]:
             by_key = rest[0] if isinstance(rest[0], Mapping) else {operation.key: rest[0]}
             for key, pairs in by_key.items():
-                yield from ((step, key, offset, value) for offset, value in pairs)
+                if not isinstance(pairs, tuple | None) or not all(map(_is_record, pairs or ())):
+                    expected = (
+                        "poll must return a list of [offset, value], or a map of such lists by partition"
+                    )
+                    raise _MalformedStepError(expected, rest[0])
+                yield from ((step, key, offset, value) for offset, value in pairs or ())
+
+
+def _is_record(value: Any) -> bool:
+    return isinstance(value, tuple) and len(value) == 2 and (value[0] is None or is_number(value[0]))
 
 
 def are_steps(value: Any) -> bool:

@@ -21,6 +21,7 @@ from dscheck.consistency.function_names import canonicalise_functions, rename_fu
 from dscheck.consistency.implicit_keys import infer_keys
 from dscheck.consistency.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.extras import leave_out_extras
+from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.locks import warn_of_foreign_release
 from dscheck.consistency.request import Request
 from dscheck.histories.history import FAIL, History
@@ -191,8 +192,14 @@ def _warn_of_mistakes(history: History, specification: Specification) -> tuple[H
     return history, (*untaken, *warn_of_foreign_release(history, specification))
 
 
+def _check_shapes(state: Interpretation) -> Interpretation:
+    check_shapes(state.history, state.decisions.specification)
+    return state
+
+
 _VALUE_PASSES: Final = (
     _for_specification(infer_keys),
+    _check_shapes,
     _for_specification(apply_initial_value),
     _for_specification(normalise_results),
     _for_specification(_warn_of_mistakes),

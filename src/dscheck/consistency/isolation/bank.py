@@ -26,7 +26,7 @@ from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
-from dscheck.specifications.bank import Bank, account_name, parse_balances, parse_transfer
+from dscheck.specifications.bank import Bank, account_name, list_nil_balances, parse_balances, parse_transfer
 
 BANK_LEVELS: Final = ("constant-total", "non-negative-balances")
 _BASES_WITH_CONSTANT_TOTAL: Final = (
@@ -36,6 +36,8 @@ _BASES_WITH_CONSTANT_TOTAL: Final = (
     "parallel-snapshot",
 )
 _ALGORITHM: Final = "totals of all reads (Jepsen's bank workload)"
+_Balances = dict[int, Mapping[Any, Any]]
+"""The balances of each read, by row."""
 
 
 def is_bank(history: History) -> bool:
@@ -53,9 +55,13 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     """Check the given levels, or by default the bank's invariants and all isolation levels."""
     start = time.process_time()
     balances = _collect_balances(history)
+    if filled := _fill_omitted_accounts(history, balances):
+        balances, history = balances | filled, _replace_results(history, filled)
+    nil_reads = _list_nil_reads(history, balances)
     doubts_about_totals = _explain_incomparable_totals(history, balances)
     violations = {
-        "constant-total": None if doubts_about_totals else _find_wrong_total(history, balances),
+        "constant-total": _find_nil_balance(history, nil_reads)
+        or (None if doubts_about_totals else _find_wrong_total(history, balances)),
         "non-negative-balances": _find_negative_balance(history, balances),
     }
     invariant_results = []
@@ -78,20 +84,22 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
         )
     isolation_levels = [name for name in LEVELS if levels is None or name in levels]
     doubts = doubts_about_totals if balances else ()  # without reads, there is no total to doubt
+    if filled:
+        doubts += ("an account that a read omits may be empty, or may not exist",)
     level_results = (
         _check_isolation_levels(history, isolation_levels, violations["constant-total"], doubts, limits)
         if isolation_levels
         else []
     )
-    account = _report_unused_reads(history, balances)
+    account = _report_unused_reads(history, [*balances, *nil_reads])
     return [
         replace(result, account=result.account + account) for result in (*invariant_results, *level_results)
     ]
 
 
-def _report_unused_reads(history: History, balances: Mapping[int, Mapping[Any, Any]]) -> Account:
+def _report_unused_reads(history: History, used: Sequence[int]) -> Account:
     """Report the reads without balances. Those that returned nil are harmless."""
-    rows = np.setdiff1d(_find_ok_reads(history), np.fromiter(balances, np.int64))
+    rows = np.setdiff1d(_find_ok_reads(history), np.array(used, np.int64))
     remedy, is_unread = "record a map from account to balance", bool((history.result[rows] != NIL).any())
     omission = Omission(plural(len(rows), "read"), len(rows), "without balances", remedy, is_unread)
     return Account(left_out=(omission,) if len(rows) else ())
@@ -151,17 +159,51 @@ def _find_ok_reads(history: History) -> Codes:
     return np.flatnonzero(history.calls("read") & (history.outcome == OK))
 
 
-def _collect_balances(history: History) -> dict[int, Mapping[Any, Any]]:
-    """Return the balances of each read, by row."""
+def _fill_omitted_accounts(history: History, balances: _Balances) -> _Balances:
+    """Return the reads of a Jepsen history that omit accounts, with a balance of 0 in those.
+
+    Its reads cover the whole bank, and some clients delete empty accounts. Other logs may read a part of it.
+    """
+    if not history.format.startswith("jepsen") or (history.argument[list(balances)] != NIL).any():
+        return {}
+    empty = dict.fromkeys((account for value in balances.values() for account in value), 0)
+    return {row: {**empty, **value} for row, value in balances.items() if len(value) < len(empty)}
+
+
+def _replace_results(history: History, balances: _Balances) -> History:
+    result = history.result.copy()
+    result[list(balances)] = [history.values.code(value) for value in balances.values()]
+    return replace(history, result=result)
+
+
+def _list_nil_reads(history: History, balances: _Balances) -> dict[int, list[Any]]:
+    """Return the accounts with a nil balance, for each read that has some."""
+    rows = (row for row in _find_ok_reads(history).tolist() if row not in balances)
+    results = ((row, history.values.value(int(history.result[row]))) for row in rows)
+    return {row: accounts for row, result in results if (accounts := list_nil_balances(result))}
+
+
+def _find_nil_balance(history: History, reads: Mapping[int, Sequence[Any]]) -> Anomaly | None:
+    if not reads:
+        return None
+    row, (account, *_) = next(iter(reads.items()))
+    sentence = (
+        f"{format_transaction(history, row)} read nil as the balance of account {format_value(account)}."
+    )
+    witness = Witness(operations=(row,), sentence=sentence, minimal=True)
+    return Anomaly(
+        name="nil balance", everyday="lost balance", witness=witness, key=account, count=len(reads)
+    )
+
+
+def _collect_balances(history: History) -> _Balances:
     rows = _find_ok_reads(history)
     results = {int(row): history.values.value(int(history.result[row])) for row in rows}
     balances = {row: parse_balances(value) for row, value in results.items()}
     return {row: value for row, value in balances.items() if value is not None}
 
 
-def _explain_incomparable_totals(
-    history: History, balances: Mapping[int, Mapping[Any, Any]]
-) -> tuple[str, ...]:
+def _explain_incomparable_totals(history: History, balances: _Balances) -> tuple[str, ...]:
     """Return the reason why totals cannot be compared, if there is one."""
     if not balances:
         return ("no balances were read, so there is nothing to check",)
@@ -183,7 +225,7 @@ def _sum_balances(balances: Mapping[Any, Any]) -> int:
     return sum(balances.values())
 
 
-def _find_wrong_total(history: History, balances: Mapping[int, Mapping[Any, Any]]) -> Anomaly | None:
+def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
     """Find two reads with different totals, or one that differs from the initial total."""
     sums = {row: _sum_balances(value) for row, value in balances.items()}
     for row in np.flatnonzero(history.calls("total") & (history.outcome == OK)).tolist():
@@ -211,7 +253,7 @@ def _find_wrong_total(history: History, balances: Mapping[int, Mapping[Any, Any]
     )
 
 
-def _find_negative_balance(history: History, balances: Mapping[int, Mapping[Any, Any]]) -> Anomaly | None:
+def _find_negative_balance(history: History, balances: _Balances) -> Anomaly | None:
     if history.hints.get("negative_balances"):
         return None
     negative = [

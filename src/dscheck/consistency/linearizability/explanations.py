@@ -23,7 +23,7 @@ from dscheck.consistency.operation_formatting import (
 )
 from dscheck.histories.history import FAIL, NEVER, OK, History, Operation
 from dscheck.histories.values import ATOM, COMPOUND
-from dscheck.specifications.equality import same
+from dscheck.specifications.equality import same, typed_key
 
 _MAX_LISTED_STATES = 4
 _MAX_STATE_CHARS: Final = 100
@@ -298,10 +298,10 @@ def _list_observations(operation: Operation) -> list[tuple[Any, Any]]:
         results = iter(operation.result)
         for kind, key, _ in operation.argument:
             if kind not in ("r", "scan"):
-                written.add(key)
+                written.add(typed_key(key))
             else:
                 value = next(results)
-                seen += [] if key in written else [(key, value)]
+                seen += [] if typed_key(key) in written else [(key, value)]
         return seen
     return [(operation.key, value) for value in get_observed_value(operation)]
 

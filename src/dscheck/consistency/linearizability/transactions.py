@@ -61,8 +61,8 @@ def find_obstacle(history: History) -> str:
     micro, initial = history.micro, history.hints.get("initial")
     if micro is None:
         return "it has no transactions"
-    scanned = {history.values.value(int(code)) for code in np.unique(micro.key[micro.kind == SCAN])}
-    if predicates := scanned - {ALL}:
+    scanned = (history.values.value(int(code)) for code in np.unique(micro.key[micro.kind == SCAN]))
+    if predicates := [predicate for predicate in scanned if predicate != ALL]:
         return f"the keys that match {predicates.pop()!r} are unknown: only scans of {ALL!r} can be replayed"
     if initial and not np.isin(micro.kind, (READ, WRITE, DELETE)).all():
         return "with an initial value, only reads and writes can be replayed"

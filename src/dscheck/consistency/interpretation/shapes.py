@@ -1,0 +1,68 @@
+"""Refuse arguments and scans of the wrong shape, so that no checker has to expect them.
+
+Other results are left to the checkers: the system returned them, so a wrong one may be a violation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.history import FAIL, SCAN, History
+from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, Codes
+from dscheck.specifications.catalogue import is_own
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.specification import UNKNOWN, Call, Specification, format_literal
+
+_ANY_SHAPE: Final = (ArgumentKind.NONE, ArgumentKind.VALUE, ArgumentKind.IGNORED, ArgumentKind.TOKEN)
+_SCATTERED_FIX: Final = (
+    "if its parts are in several fields, combine them in a mapping: see {draft_mapping=FILE}"
+)
+
+
+def check_shapes(history: History, specification: Specification | None) -> None:
+    """Raise HistoryError at an operation that may have taken effect, and whose shape is wrong."""
+    if history.micro is not None:
+        _check_scans(history)
+    elif specification is not None and not is_own(specification):
+        for function in specification.declarations:
+            if function.argument not in _ANY_SHAPE:
+                _check_arguments(history, specification, function.name, function.argument)
+
+
+def _check_arguments(history: History, specification: Specification, name: str, kind: ArgumentKind) -> None:
+    rows = np.flatnonzero(history.calls(name) & (history.outcome != FAIL))
+    rows = rows[~_mark_plainly_valid(history, history.argument[rows], kind)]
+    _, first = np.unique(history.argument[rows], return_index=True)
+    for row in rows[np.sort(first)].tolist():
+        argument = history.values.value(int(history.argument[row]))
+        if problem := specification.validate_call(Call(name, argument, UNKNOWN)):
+            raise history.error_at(row, problem, fix=_SCATTERED_FIX if argument is None else None)
+
+
+def _mark_plainly_valid(history: History, codes: Codes, kind: ArgumentKind) -> npt.NDArray[np.bool_]:
+    """Return the arguments that need no decoding, for the kinds that long histories have."""
+    if kind is ArgumentKind.AMOUNT:
+        return codes < COMPOUND
+    is_valid = np.zeros(len(codes), np.bool_)
+    if kind is ArgumentKind.OLD_AND_NEW:
+        is_compound = (codes >= COMPOUND) & (codes < ATOM)
+        is_pair = (np.asarray(history.values.kinds, np.uint8) == LIST) & (
+            np.diff(history.values.offsets) == 2
+        )
+        is_valid[is_compound] = is_pair[codes[is_compound] - COMPOUND]
+    return is_valid
+
+
+def _check_scans(history: History) -> None:
+    micro = history.micro
+    assert micro is not None
+    for step in np.flatnonzero((micro.kind == SCAN) & (micro.value != NIL)).tolist():
+        result = history.values.value(int(micro.value[step]))
+        if not isinstance(result, Mapping) and result != ():
+            row = int(np.searchsorted(micro.offsets, step, "right")) - 1
+            problem = f"scan must return a map from key to value, not {format_literal(result)}"
+            raise history.error_at(row, problem)
