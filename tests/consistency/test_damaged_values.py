@@ -87,7 +87,7 @@ def test_damaged_values_never_crash(name, tmp_path):
         (call("transfer"), [], "transfer needs a map with from, to and .* combine them in a mapping"),
         (call("transfer", [{}, "b", 1]), [], "transfer needs a map with from, to and a numeric amount"),
         (call("cas", [1]), ["--consistency", "eventual"], r"cas needs \[old, new\], not \[1\]"),
-        (call("add", "1"), ["--model", "counter", "--consistency", "convergent"], "add needs a number"),
+        (call("add", True), ["--model", "counter", "--consistency", "convergent"], "add needs a number"),
         (call("poll", None, "a"), ["--model", "log"], r"poll must return a list of \[offset, value\]"),
         (call("send", [["send", 0]]), [], r'a send must be \["send", key, value\]'),
         (txn(["scan", "*", 3]), [], "scan must return a map from key to value, not 3"),

@@ -217,8 +217,8 @@ class HistoryChecks:
     def _check_sessions(self, history: History, names: Sequence[str]) -> list[LevelResult]:
         if self.datatype == "counter" and not history.calls(*READS).all():
             raise DscheckError(
-                f"{history.name} has operations on a counter, which has no versions for {names[0]} to compare: "
-                "request convergent, which checks that the final reads agree with the updates"
+                f"{history.name} has operations on a counter, which has no versions for {names[0]} to "
+                "compare: request convergent, which checks that the final reads agree with the updates"
             )
         if self.datatype == "set":
             results = sets.check(history, names, IMPLICATIONS, self.limits)

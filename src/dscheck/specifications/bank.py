@@ -36,10 +36,10 @@ class Bank(Specification):
     """Accounts with numeric balances.
 
     `read` returns all balances, as a map by account or as a list for the accounts 0, 1, ...; the result None
-    is ignored, but a balance of None is wrong. `total` returns their sum. `transfer` takes a map with the keys from, to and amount, or a list
-    of these three. It needs sufficient funds unless `overdraft` is set; the result False means that they were
-    insufficient. An account that is in neither a read nor the initial balances does not exist, and a transfer
-    to it fails.
+    is ignored, but a balance of None is wrong. `total` returns their sum. `transfer` takes a map with the
+    keys from, to and amount, or a list of these three. It needs sufficient funds unless `overdraft` is set;
+    the result False means that they were insufficient. An account that is in neither a read nor the initial
+    balances does not exist, and a transfer to it fails.
 
     Without `initial`, any initial accounts and balances that explain all results are allowed (none below 0
     unless `overdraft` is set).

@@ -20,6 +20,7 @@ from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import format_literal
 
 STEPS: Final = ("send", "poll")
+_RESHAPE_FIX: Final = "if the log has another shape, convert it in a mapping: see {draft_mapping=FILE}"
 
 
 class LogRecord(NamedTuple):
@@ -96,7 +97,7 @@ def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]
         try:
             records = list(_parse_steps(operation))
         except _MalformedStepError as error:
-            raise history.error_at(row, str(error)) from None
+            raise history.error_at(row, str(error), fix=_RESHAPE_FIX) from None
         for step, key, offset, value in records:
             target = sent if step == "send" else polled
             target.append(LogRecord(row, "" if key is None else str(key), offset, history.values.code(value)))
