@@ -51,7 +51,7 @@ def with_unused_columns(
     lines: Sequence[int] | npt.NDArray[np.int64] | None,
     *,
     ignored: Collection[str] = (),
-    named: Collection[str] = (),
+    named: Mapping[str, str] | None = None,
     is_mapped: bool = False,
 ) -> History:
     """Return the history with its unused columns in the account, and with the suspects among them.
@@ -62,14 +62,16 @@ def with_unused_columns(
             the rows are those of the history.
         ignored: the headers that the user declared harmless, besides those of the option `ignore`. The
             header `a` covers `a.b`.
-        named: the roles that the user has assigned, or declared absent, with the option `columns`.
+        named: the option `columns`. No column is suspected of a role that it declares absent, nor of
+            being a namespace of a key that it confirms.
         is_mapped: whether they are the fields that a mapping never read.
     """
     noun = "field" if is_mapped else "column"
     declared = {*ignored, *current_vocabulary().ignored}
     skipped = [header for header in columns if _is_covered(header, declared)]
     examined = {header: cells for header, cells in columns.items() if header not in skipped}
-    ties = _find_all_ties(history, examined, lines, named) if examined and len(history) else {}
+    settled = {role for role, header in (named or {}).items() if not header or role == "key"}
+    ties = _find_all_ties(history, examined, lines, settled) if examined and len(history) else {}
     doubted = [header for header, found in ties.items() if any(tie.may_hide for tie in found)]
     harmless = [header for header in examined if header not in doubted]
     remedy = f"use {format_option('ignore', ','.join(harmless))}"
@@ -88,7 +90,7 @@ def _find_all_ties(
     history: History,
     columns: Mapping[str, Sequence[Any]],
     lines: Sequence[int] | npt.NDArray[np.int64] | None,
-    named: Collection[str],
+    settled: Collection[str],
 ) -> dict[str, list[Tie]]:
     sampler, alignments = Sampler(history), _align(history, lines)
     ties = {}
@@ -96,7 +98,7 @@ def _find_all_ties(
         column = Column.of(cells)
         samples = (sampler.take(column, column.codes[rows]) for rows in alignments)
         ties[header] = [
-            tie for sample in samples for tie in _find_ties(header, sample) if tie.role not in named
+            tie for sample in samples for tie in _find_ties(header, sample) if tie.role not in settled
         ]
     return ties
 
@@ -129,16 +131,15 @@ def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) 
     omissions, suspects = [], list(history.suspects)
     readings = history.other_readings or OtherReadings((), ())
     aligned = [history, *(other for other in readings.histories if np.array_equal(other.line, history.line))]
+    advise = _advise_mapping if noun == "field" else partial(_advise_table, history, _list_times(ties))
     for header, found in ties.items():
         name = f"{noun} {shorten_input(header)}"
         for tie in found:
             cause = f"the unused {name}, which {tie.phrase}"
-            suspects += _build_suspects(history, tie, cause, _advise(header, tie, noun))
+            suspects += _build_suspects(history, tie, cause, advise(header, tie))
         if not (hiding := [tie for tie in found if tie.may_hide]):
             continue
-        omission = Omission(
-            name, 1, f"not used, but {hiding[0].phrase}", _advise(header, hiding[0], noun), True
-        )
+        omission = Omission(name, 1, f"not used, but {hiding[0].phrase}", advise(header, hiding[0]), True)
         omissions.append(omission)
         clearing = [tie.cleared_by for tie in hiding if tie.cleared_by]
         if len(clearing) == len(hiding):
@@ -155,17 +156,32 @@ def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iter
         keys = frozenset(np.unique(history.key[tie.affected]).tolist()) if history.micro is None else None
         yield Suspect(cause, remedy, keys)
     if tie.excused_by is not None:
-        yield Suspect(cause, remedy, frozenset(), partial(tie.excused_by, history))
+        keys = None if tie.may_hide else frozenset()  # for when the reading is lost, as in a converted file
+        yield Suspect(cause, remedy, keys, partial(tie.excused_by, history))
 
 
-def _advise(header: str, tie: Tie, noun: str) -> str:
+def _list_times(ties: Mapping[str, Sequence[Tie]]) -> list[str]:
+    """Return the columns that may be times, from the earliest to the latest."""
+    times = {header: tie.example for header, found in ties.items() for tie in found if tie.role == "invoked"}
+    return sorted(times, key=lambda header: (isinstance(times[header], str), times[header]))
+
+
+def _advise_mapping(header: str, tie: Tie) -> str:
+    return f"read it in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
+
+
+def _advise_table(history: History, times: Sequence[str], header: str, tie: Tie) -> str:
     """Return how to use the column, and how to declare it harmless."""
-    if noun == "field":
-        return f"read it in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
-    if tie.role == "invoked":
-        use = f"name the times with {format_option('columns', 'invoked=...,returned=...')}"
-    elif tie.role in ("outcome", "result"):
+    ignored = ",".join(times) if tie.role == "invoked" else header
+    if tie.role == "invoked" and len(times) == 2:
+        use = f"use {format_option('columns', f'invoked={times[0]},returned={times[1]}')}"
+    elif tie.role == "invoked":
+        option = format_option("columns", f"invoked={header}")
+        use = f"name two of the roles invoked, returned and duration, as in {option}"
+    elif tie.statuses:
+        use = f"use {format_option('columns', f'outcome={header}')} {format_option('outcomes', tie.statuses)}"
+    elif tie.role == "result" or (tie.role == "key" and not history.has_keys):
         use = f"use {format_option('columns', f'{tie.role}={header}')}"
     else:
-        use = "read it in a mapping, which `dscheck verify --draft-mapping FILE` starts"
-    return f"{use}, or use {format_option('ignore', header)} if it does not matter"
+        use = "read it in a mapping (`dscheck verify --draft-mapping FILE` writes a draft)"
+    return f"{use}; if it does not matter, use {format_option('ignore', ignored)}"

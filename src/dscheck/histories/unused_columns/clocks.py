@@ -26,7 +26,8 @@ def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
         # if it runs backwards within a process, even the order of that process's rows is in doubt
         is_unsorted = falls > rises or (falls > 0 and (sample.has_dates or sample.has_epoch_times))
         affected = np.ones(len(sample.history), np.bool_) if is_unsorted else None
-        yield Tie(phrase=phrase, role="invoked", affected=affected)
+        first = sample.filled[0].cell
+        yield Tie(phrase=phrase, role="invoked", example=sample.numbers.get(first, first), affected=affected)
 
 
 def _describe_time(sample: Sample, topic: Topic, rises: int, falls: int) -> str:

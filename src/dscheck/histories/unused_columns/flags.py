@@ -49,6 +49,7 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
     yield Tie(
         phrase="is a flag that may be the outcome",
         role="outcome",
+        statuses="" if "" in failures else _format_statuses(successes, failures),
         may_hide=not is_common,
         cleared_by=partial(fail_operations, rows),
         excused_by=partial(forget_outcomes, rows),
@@ -99,6 +100,12 @@ def find_misses(sample: Sample, topic: Topic) -> Iterator[Tie]:
             rows = sample.mark({cell}) & sample.history.calls(*{row.call.function for row in group})
             reading = partial(empty_results, rows)
             yield Tie(phrase="may say that a read found nothing", cleared_by=reading, excused_by=reading)
+
+
+def _format_statuses(successes: set[str], failures: set[str]) -> str:
+    return ",".join(
+        f"{cell}={'ok' if cell in successes else 'fail'}" for cell in sorted(successes | failures)
+    )
 
 
 def select_successful_reads(sample: Sample) -> list[Row]:

@@ -66,7 +66,7 @@ def find_parameter(sample: Sample, topic: Topic) -> Iterator[Tie]:
         is_word = sample.is_boolean or not any(any(map(str.isdigit, cell)) for cell in sample.cells)
         if is_word or not sample.writes or not all(row.call.is_read for row in rows):
             return
-    elif not _is_selective(sample, rows, functions):
+    elif not _is_selective(sample, rows, functions) and (sample.reads or topic is not Topic.PARAMETER):
         return
     # beside empty cells, 0 is a value like any other: "0 rows changed"
     is_empty_elsewhere = all(row.call.function in functions for row in sample.filled)

@@ -30,6 +30,10 @@ class Tie:
     """Completes "the column ...", such as "is filled only for put"."""
     role: str = ""
     """The role of a table that the column may have."""
+    example: float | str = ""
+    """A cell of the first operation, by which a start is told from an end."""
+    statuses: str = ""
+    """The value of the option `outcomes` under which the column is the outcome."""
     may_hide: bool = True
     cleared_by: Reading | None = None
     """The column hides nothing if the history also passes under this reading."""

@@ -62,7 +62,7 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
         reading = partial(split_keys, sample.column, sample.codes)
         yield Tie(
             phrase="may be a part of the key",
-            role="key",
+            role="" if sample.history.has_keys and topic is not Topic.SCOPE else "key",
             may_hide=topic is Topic.SCOPE or chance < SUGGESTIVE,
             cleared_by=reading,
             excused_by=reading,
