@@ -134,6 +134,7 @@ nav:
       - Histories:
           - reference/history-format.md
           - reference/formats.md
+          - reference/unused-columns.md
           - reference/statistics.md
           - reference/verification-json.md
           - reference/account-json.md

@@ -1,0 +1,306 @@
+"""An unused column is a doubt if its data are tied to the operations, and changes no verdict otherwise."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import numpy as np
+import pytest
+from tests.histories import service_logs as logs
+
+from dscheck import Op, Verdict, mapping, read, verify
+from dscheck.consistency.verification import Verification
+from dscheck.histories.sources.column import Column
+from dscheck.histories.unused_columns import with_unused_columns
+
+HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
+SIZES = (4, 5, 6, 8, 10, 30, 200)
+UNTIMED = logs.ROLES[:4]
+
+
+def verify_calls(folder: Path, calls: list[logs.Call], *roles: str, **options: Any) -> Verification:
+    return verify(logs.write_table(folder / "run.csv", calls, roles or logs.ROLES), **options)
+
+
+def verify_rows(folder: Path, text: str, **options: Any) -> Verification:
+    """Check a table whose rows, separated by spaces, run one after another."""
+    header, *rows = text.split()
+    lines = [f"{row},{100 + 10 * at},{105 + 10 * at}" for at, row in enumerate(rows)]
+    (folder / "run.csv").write_text("\n".join([f"{header},start_ms,end_ms", *lines]))
+    return verify(folder / "run.csv", **options)
+
+
+def explain(result: Verification) -> str:
+    """Return the doubts, and the reasons why levels are undecided."""
+    return "\n".join([*map(str, result.account.doubts), *(level.reason for level in result.level_results)])
+
+
+def parse_options(text: str) -> dict[str, str]:
+    return dict(re.findall(r'(columns|outcomes)="([^"]+)"', text))
+
+
+@pytest.mark.sampled(5)
+@pytest.mark.parametrize("seed", range(35))
+def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
+    for is_buggy in (False, True):
+        random = Random(seed)
+        calls = logs.run_store(random, SIZES[seed % len(SIZES)], is_buggy=is_buggy)
+        result = verify_calls(tmp_path, logs.add_columns(random, calls, logs.HARMLESS))
+        assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
+
+
+@pytest.mark.sampled(6)
+@pytest.mark.parametrize(
+    "name",
+    [
+        "level",
+        "logger",
+        "msg",
+        "message",
+        "host",
+        "node",
+        "pid",
+        "trace_id",
+        "#",
+        "@t",
+        "bytes",
+        "bytes_sent",
+        "retries",
+        "sampled",
+        "tls",
+    ],
+)
+def test_in_a_longer_log_the_data_alone_show_that_a_column_is_harmless(tmp_path: Path, name: str) -> None:
+    for is_buggy in (False, True):
+        random = Random(name)
+        calls = logs.run_store(random, 120, is_buggy=is_buggy)
+        result = verify_calls(tmp_path, logs.add_columns(random, calls, {"c7": logs.HARMLESS[name]}))
+        assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
+
+
+@pytest.mark.sampled(9)
+@pytest.mark.parametrize("seed", range(14))
+@pytest.mark.parametrize("kind", logs.TIED)
+def test_a_tied_column_gives_neither_a_false_alarm_nor_a_pass(tmp_path: Path, kind: str, seed: int) -> None:
+    for is_buggy in (False, True):
+        calls = logs.TIED[kind](Random(seed), SIZES[seed % len(SIZES)], is_buggy)
+        result = verify_calls(tmp_path, calls)
+        assert result.verdict is UNDECIDED
+        assert "column tied" in explain(result)
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("size", SIZES)
+def test_a_second_part_of_the_key_explains_a_violation(tmp_path: Path, size: int) -> None:
+    result = verify_calls(tmp_path, logs.run_with_tenants(Random(size), size))
+    assert result.verdict is UNDECIDED
+    assert "may be due to the unused column tied" in explain(result)
+
+
+def test_a_namespace_that_leaks_is_a_doubt_in_a_mapping(tmp_path: Path) -> None:
+    @mapping(time_unit="ms")
+    def convert(row: dict[str, str]) -> Op:
+        values = {"argument" if row["op"] == "put" else "result": row["value"]}
+        return Op(row["op"], key=row["key"], invoked=row["start_ms"], returned=row["end_ms"], **values)
+
+    rows = "op,key,value,tenant put,x,a,acme put,x,b,globex get,x,b,"
+    assert verify_rows(tmp_path, rows + "globex", mapping=convert).verdict is HOLDS
+    result = verify_rows(tmp_path, rows + "acme", mapping=convert)
+    assert result.verdict is UNDECIDED
+    assert "field tenant" in explain(result)
+    assert "@mapping(ignore=['tenant'])" in explain(result)
+
+
+def test_a_violation_on_a_key_without_the_parameter_stands(tmp_path: Path) -> None:
+    lost = "client,op,key,value,c7 a,put,x,1, a,put,x,2,* a,get,x,1,"
+    assert verify_rows(tmp_path, lost).verdict is UNDECIDED
+    assert verify_rows(tmp_path, f"{lost} a,put,y,3, a,put,y,4, a,get,y,3,").verdict is VIOLATED
+
+
+@pytest.mark.parametrize("read_version", ["11", ""])
+def test_a_revision_excuses_no_violation(tmp_path: Path, read_version: str) -> None:
+    writes = " ".join(f"a,put,x,v{number},{11 + 2 * number}" for number in range(5))
+    assert (
+        verify_rows(tmp_path, f"client,op,key,value,c7 {writes} b,get,x,v0,{read_version}").verdict
+        is VIOLATED
+    )
+
+
+def test_a_revision_of_the_whole_store_is_a_doubt(tmp_path: Path) -> None:
+    rows = "a,put,x,p,7 a,put,y,q,8 b,get,x,p,8 a,put,x,r,9 a,put,y,s,10 b,get,x,r,10 b,get,y,s,8"
+    assert "like a version" in explain(verify_rows(tmp_path, f"client,op,key,value,c7 {rows}"))
+
+
+def test_a_flag_is_no_doubt_if_the_history_passes_either_way(tmp_path: Path) -> None:
+    rows = "client,op,key,value,c7 a,put,x,1,Y b,put,x,2,N a,put,x,3,Y a,get,x,3,Y"
+    assert verify_rows(tmp_path, rows).verdict is HOLDS
+
+
+def test_a_flag_excuses_only_what_it_would_explain(tmp_path: Path) -> None:
+    rows = "client,op,key,value,c7 a,put,x,1,Y b,put,x,2,N a,put,x,3,Y a,get,x,1,Y"
+    assert verify_rows(tmp_path, rows).verdict is VIOLATED
+
+
+@pytest.mark.parametrize(("value", "verdict"), [(1, HOLDS), (2, VIOLATED)])
+def test_the_advice_for_a_flag_works(tmp_path: Path, value: int, verdict: Verdict) -> None:
+    rows = f"client,op,key,value,c7 a,put,x,1,Y b,put,x,2,N a,get,x,{value},Y"
+    options = parse_options(explain(verify_rows(tmp_path, rows)))
+    assert verify_rows(tmp_path, rows, **options).verdict is verdict
+
+
+def test_a_log_level_that_marks_the_failed_writes_explains_a_violation(tmp_path: Path) -> None:
+    rounds = (f"a,put,x,{n},INFO b,put,x,-{n},WARN a,get,x,{n},INFO" for n in range(1, 20))
+    result = verify_rows(tmp_path, f"client,op,key,value,level {' '.join(rounds)}")
+    assert "marks writes that no read sees" in explain(result)
+
+
+def test_a_node_that_loses_writes_is_a_violation(tmp_path: Path) -> None:
+    rounds = (f"a,put,x,{n},n1 b,put,x,-{n},n2 a,get,x,{n},n1" for n in range(1, 20))
+    assert verify_rows(tmp_path, f"client,op,key,value,node {' '.join(rounds)}").verdict is VIOLATED
+
+
+@pytest.mark.parametrize(
+    "rows", ["a,get,x,0,false a,put,x,5, a,get,x,5,true", "a,put,x,5, a,get,x,5,true b,get,x,5,false"]
+)
+def test_a_flag_may_say_that_a_read_found_nothing(tmp_path: Path, rows: str) -> None:
+    result = verify_rows(tmp_path, f"client,op,key,value,c7 {rows}")
+    assert result.verdict is UNDECIDED
+    assert "found nothing" in explain(result)
+
+
+@pytest.mark.parametrize("column", ["hit,,true,false", "c7,,true,false", "c7,done,done,absent"])
+def test_a_column_that_restates_a_miss_does_not_excuse_a_lost_write(tmp_path: Path, column: str) -> None:
+    header, put, found, missed = column.split(",")
+    rows = f"client,op,key,value,{header} a,put,x,5,{put} a,get,x,5,{found} b,get,x,,{missed}"
+    assert verify_rows(tmp_path, rows).verdict is VIOLATED
+
+
+@pytest.mark.parametrize("header", ["c7", "lease_ms", "hold_duration"])
+def test_a_lease_explains_a_second_holder(tmp_path: Path, header: str) -> None:
+    result = verify_rows(tmp_path, f"client,op,key,{header} a,acquire,x,5 b,acquire,x,5 b,release,x,")
+    assert f"column {header}" in explain(result)
+    assert result.verdict is UNDECIDED
+
+
+def test_amounts_under_the_header_of_a_measure_explain_a_violation(tmp_path: Path) -> None:
+    rows = "client,op,key,value,bytes a,inc,x,,50 a,inc,x,,30 a,inc,x,,7 b,get,x,"
+    assert verify_rows(tmp_path, rows + "87,").verdict is UNDECIDED
+    assert verify_rows(tmp_path, rows + "2,").verdict is VIOLATED
+    assert verify_rows(tmp_path, rows + "3,").verdict is HOLDS
+
+
+def test_a_column_that_names_other_keys_excuses_those_too(tmp_path: Path) -> None:
+    rows = "client,op,key,value,c7 a,put,old,v, a,delete,old,,new b,get,new,v,"
+    assert "names other keys" in explain(verify_rows(tmp_path, rows))
+
+
+def test_ids_that_were_not_read_are_named(tmp_path: Path) -> None:
+    rows = "client,op,c7 a,generate,1003 b,generate,1003"
+    assert "column c7" in explain(result := verify_rows(tmp_path, rows))
+    assert verify_rows(tmp_path, rows, **parse_options(explain(result))).verdict is VIOLATED
+
+
+TIME_FORMS = {
+    "iso": logs.format_date,
+    "bigquery": lambda ms: logs.format_date(ms, "%Y-%m-%d %H:%M:%S.%f UTC"),
+    "apache": lambda ms: logs.format_date(ms, "%d/%b/%Y:%H:%M:%S.%f +0000"),
+    "time of day": lambda ms: logs.format_date(ms, "%H:%M:%S.%f"),
+    "epoch": lambda ms: ms / 1000,
+    "ticks": lambda ms: ms - logs.EPOCH_MS + 10,
+}
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("form", TIME_FORMS)
+def test_the_level_is_not_lowered_while_columns_may_be_times(tmp_path: Path, form: str) -> None:
+    calls = logs.run_store(Random(1), 4, is_buggy=True)
+    for call in calls:
+        call.client = "w" if call.is_write else "r"
+        call.extras = {"c8": TIME_FORMS[form](call.end_ms), "c7": TIME_FORMS[form](call.start_ms)}
+    assert verify_calls(tmp_path, calls, *UNTIMED, ignore="c7,c8").verdict is HOLDS
+    result = verify_calls(tmp_path, calls, *UNTIMED)
+    assert result.verdict is UNDECIDED
+    assert verify_calls(tmp_path, calls, *UNTIMED, **parse_options(explain(result))).verdict is VIOLATED
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("size", SIZES)
+def test_columns_that_are_no_times_allow_sequential_consistency(tmp_path: Path, size: int) -> None:
+    random = Random(size)
+    extras = {name: make for name, make in logs.HARMLESS.items() if name not in ("logged_at", "@t")}
+    result = verify_calls(tmp_path, logs.add_columns(random, logs.run_store(random, size), extras), *UNTIMED)
+    assert result.verdict is HOLDS, explain(result)
+
+
+def test_the_cells_of_calls_and_of_returns_are_examined(tmp_path: Path) -> None:
+    events = "a,invoke,put,x,1,{} a,ok,put,x,1,{} b,invoke,get,x,, b,ok,get,x,1,"
+    for cells in (("*", ""), ("", "*")):
+        text = f"client,type,op,key,value,c7 {events.format(*cells)}"
+        (tmp_path / "run.csv").write_text(text.replace(" ", "\n"))
+        assert "filled only for put" in explain(verify(tmp_path / "run.csv"))
+
+
+def test_ignored_columns_are_listed_and_pass_a_strict_check(tmp_path: Path) -> None:
+    rows = "client,op,key,value,opt.nx,host a,put,x,1,*,n1 b,get,x,1,,n1"
+    assert 'use ignore="host"' in explain(verify_rows(tmp_path, rows, ignore="opt", strict=True))
+    result = verify_rows(tmp_path, rows, ignore="opt,host", strict=True)
+    assert result.verdict is HOLDS
+    assert list(map(str, result.account.left_out)) == ["columns opt.nx, host (ignored)"]
+
+
+class CountingCells(Sequence[str]):
+    """Distinct cells that count how many of them are decoded."""
+
+    def __init__(self, count: int) -> None:
+        self.count_of_cells, self.decoded = count, 0
+
+    def __len__(self) -> int:
+        return self.count_of_cells
+
+    def __getitem__(self, index: Any) -> Any:
+        self.decoded += 1
+        return f"{Random(index).getrandbits(64):x}"
+
+
+@pytest.mark.slow
+def test_a_long_log_is_sampled_but_a_single_tied_cell_is_found(tmp_path: Path) -> None:
+    calls = logs.run_store(Random(0), 20_000)
+    history = read(logs.write_table(tmp_path / "run.csv", calls))
+    ids, once = CountingCells(len(history)), [""] * len(history)
+    once[np.flatnonzero(history.calls("put"))[-1]] = "*"
+    columns = {"c7": Column(np.arange(len(history), dtype=np.int32), ids), "c8": once}
+    [doubt] = with_unused_columns(history, columns, None).account.doubts
+    assert "column c8" in doubt.reason
+    assert ids.decoded < 2_000
+
+
+@pytest.mark.sampled(5)
+@pytest.mark.parametrize("seed", range(10))
+def test_no_cell_raises_an_exception(tmp_path: Path, seed: int) -> None:
+    random = Random(seed)
+    odd = [
+        None,
+        "",
+        True,
+        0,
+        -1,
+        10**5000,
+        1e308,
+        float("nan"),
+        "1e99",
+        b"\xff",
+        [1],
+        {"a": 1},
+        "1,5",
+        "9:99",
+    ]
+    roles = random.choice([logs.ROLES, UNTIMED])
+    history = read(logs.write_table(tmp_path / "run.csv", logs.run_store(random, 6, is_buggy=True), roles))
+    for header in ("c7", "", "ts", "tenant", "rev", "hit", "bytes", "nx"):
+        cells = random.choices(random.sample(odd, random.randint(1, 3)), k=len(history))
+        result = verify(with_unused_columns(history, {header: cells}, None), consistency=["sequential"])
+        assert any("column" in omission.what for omission in result.account.left_out)
