@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from tests.histories import service_logs as logs
+from histories import service_logs as logs
 
 from dscheck import Op, Verdict, mapping, read, verify
 from dscheck.consistency.verification import Verification
@@ -35,12 +35,12 @@ def verify_rows(folder: Path, text: str, **options: Any) -> Verification:
 
 
 def explain(result: Verification) -> str:
-    """Return the doubts, and the reasons why levels are undecided."""
-    return "\n".join([*map(str, result.account.doubts), *(level.reason for level in result.level_results)])
+    """Return the printed report, which has the doubts and the reasons why levels are undecided."""
+    return str(result)
 
 
 def parse_options(text: str) -> dict[str, str]:
-    return dict(re.findall(r'(columns|outcomes)="([^"]+)"', text))
+    return dict(re.findall(r'(columns|outcomes)="([^"]+=[^".]+)"', text))
 
 
 @pytest.mark.sampled(5)
@@ -90,7 +90,7 @@ def test_a_tied_column_gives_neither_a_false_alarm_nor_a_pass(tmp_path: Path, ki
         calls = logs.TIED[kind](Random(seed), SIZES[seed % len(SIZES)], is_buggy)
         result = verify_calls(tmp_path, calls)
         assert result.verdict is UNDECIDED
-        assert "column tied" in explain(result)
+        assert re.search("(hidden in|due to the unused) column tied", explain(result))
 
 
 @pytest.mark.sampled(4)
@@ -111,7 +111,7 @@ def test_a_namespace_that_leaks_is_a_doubt_in_a_mapping(tmp_path: Path) -> None:
     assert verify_rows(tmp_path, rows + "globex", mapping=convert).verdict is HOLDS
     result = verify_rows(tmp_path, rows + "acme", mapping=convert)
     assert result.verdict is UNDECIDED
-    assert "field tenant" in explain(result)
+    assert "hidden in field tenant" in explain(result)
     assert "@mapping(ignore=['tenant'])" in explain(result)
 
 
@@ -172,7 +172,7 @@ def test_a_flag_may_say_that_a_read_found_nothing(tmp_path: Path, rows: str) -> 
     assert "found nothing" in explain(result)
 
 
-@pytest.mark.parametrize("column", ["hit,,true,false", "c7,,true,false", "c7,done,done,absent"])
+@pytest.mark.parametrize("column", ["hit,,true,false", "c7,,true,false", "c7,p,p,q"])
 def test_a_column_that_restates_a_miss_does_not_excuse_a_lost_write(tmp_path: Path, column: str) -> None:
     header, put, found, missed = column.split(",")
     rows = f"client,op,key,value,{header} a,put,x,5,{put} a,get,x,5,{found} b,get,x,,{missed}"
@@ -182,7 +182,7 @@ def test_a_column_that_restates_a_miss_does_not_excuse_a_lost_write(tmp_path: Pa
 @pytest.mark.parametrize("header", ["c7", "lease_ms", "hold_duration"])
 def test_a_lease_explains_a_second_holder(tmp_path: Path, header: str) -> None:
     result = verify_rows(tmp_path, f"client,op,key,{header} a,acquire,x,5 b,acquire,x,5 b,release,x,")
-    assert f"column {header}" in explain(result)
+    assert f"due to the unused column {header}" in explain(result)
     assert result.verdict is UNDECIDED
 
 
@@ -200,7 +200,7 @@ def test_a_column_that_names_other_keys_excuses_those_too(tmp_path: Path) -> Non
 
 def test_ids_that_were_not_read_are_named(tmp_path: Path) -> None:
     rows = "client,op,c7 a,generate,1003 b,generate,1003"
-    assert "column c7" in explain(result := verify_rows(tmp_path, rows))
+    assert "hidden in column c7" in explain(result := verify_rows(tmp_path, rows))
     assert verify_rows(tmp_path, rows, **parse_options(explain(result))).verdict is VIOLATED
 
 

@@ -33,7 +33,7 @@ _WINDOW: Final = 4
 
 def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find cells that change with each write, and that reads repeat."""
-    if sample.is_boolean or topic is Topic.MEASURE:
+    if sample.is_boolean or topic in (Topic.MEASURE, Topic.SCOPE):
         return
     if topic is Topic.VERSION and _varies_within_a_key(sample):
         yield Tie(phrase="changes between the operations on a key, like a version")
