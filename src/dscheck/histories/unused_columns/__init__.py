@@ -35,6 +35,7 @@ _DETECTORS: Final = (
     flags.find_misses,
     versions.find_repeated_keys,
     parameters.find_parameter,
+    parameters.find_options_in_text,
     versions.find_version,
     versions.find_repeated_values,
     flags.find_unread_writes,
@@ -43,6 +44,8 @@ _DETECTORS: Final = (
     versions.find_key_part,
 )
 """Each yields the ties of one kind. The first tie of a column describes it."""
+_DETECTORS_OF_DERIVED: Final = (clocks.find_time, parameters.find_result, parameters.find_options_in_text)
+"""Those that apply even if the column follows from the operations or their order."""
 
 
 def with_unused_columns(
@@ -118,11 +121,9 @@ def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
     if not sample.cells:
         return
     topic = guess_topic(header, sample)
-    if (topic is Topic.UNKNOWN or topic.is_descriptive) and (is_row_number(sample) or is_redundant(sample)):
-        yield from clocks.find_time(sample, topic)
-        yield from parameters.find_result(sample, topic)
-        return
-    for detect in _DETECTORS:
+    is_plain = topic is Topic.UNKNOWN or topic.is_descriptive
+    is_derived = is_plain and (is_row_number(sample) or is_redundant(sample))
+    for detect in _DETECTORS_OF_DERIVED if is_derived else _DETECTORS:
         yield from detect(sample, topic)
 
 

@@ -29,7 +29,7 @@ _MANY_FAILURES: Final = 10
 
 def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a flag that is the same on all reads that returned a value, and differs on other operations."""
-    is_flag = sample.is_boolean or (len(sample.cells) == 2 and all(len(cell) == 1 for cell in sample.cells))
+    is_flag = sample.is_boolean or (len(sample.cells) == 2 and all(map(_is_letter, sample.cells)))
     if topic.is_descriptive or not is_flag:
         return
     witnesses = select_successful_reads(sample)
@@ -100,6 +100,10 @@ def find_misses(sample: Sample, topic: Topic) -> Iterator[Tie]:
             rows = sample.mark({cell}) & sample.history.calls(*{row.call.function for row in group})
             reading = partial(empty_results, rows)
             yield Tie(phrase="may say that a read found nothing", cleared_by=reading, excused_by=reading)
+
+
+def _is_letter(cell: str) -> bool:
+    return len(cell) == 1 and cell.isalpha()
 
 
 def _format_statuses(successes: set[str], failures: set[str]) -> str:

@@ -45,6 +45,7 @@ _PARAMETERS: Final = _split(
     " expiration exptime age delta affected applied"
 )
 _VERSIONS: Final = _split("version ver revision rev etag generation lsn zxid fence fencing modified")
+_SOFTWARE: Final = _split("http api app client server service sdk protocol tls schema build")
 _SCOPES: Final = _split("tenant bucket namespace ns keyspace table db database collection topic queue org")
 _PRESENCE: Final = _split("found hit miss exists present")
 _TIMES: Final = _split(
@@ -94,7 +95,7 @@ def guess_topic(header: str, sample: Sample) -> Topic:
     if sample.is_boolean and named & _FLAGS and last not in _PRESENCE - {"hit", "miss"}:
         return Topic.CONTEXT
     if last in _VERSIONS:
-        is_release = any("." in cell and ":" not in cell for cell in sample.cells)
+        is_release = named & _SOFTWARE or any("." in cell and ":" not in cell for cell in sample.cells)
         return Topic.CONTEXT if is_release else Topic.VERSION
     if last in _SCOPES:
         return Topic.SCOPE

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
 from dscheck.histories.unused_columns.flags import select_successful_reads
 from dscheck.histories.unused_columns.headers import Topic
+from dscheck.histories.unused_columns.redundancy import extract_template
 from dscheck.histories.unused_columns.sample import (
     Row,
     Sample,
@@ -22,6 +24,7 @@ from dscheck.histories.unused_columns.versions import is_revision
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 
+_QUERY_PARAMETER: Final = re.compile(r"[?&]([a-z][\w-]*)")
 _UNLIKELY: Final = 0.2
 _VARIED: Final = 3
 """With fewer distinct numbers, a count of retries could fit as the amount by coincidence."""
@@ -61,21 +64,31 @@ def find_parameter(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if topic.is_descriptive or not rows:
         return
     functions = {row.call.function for row in rows}
-    if any(row.call.is_read for row in rows):
-        # a word on reads, such as the replica that answered, neither restricts nor changes their results
-        is_word = sample.is_boolean or not any(any(map(str.isdigit, cell)) for cell in sample.cells)
-        if is_word or not sample.writes or not all(row.call.is_read for row in rows):
-            return
-    elif not _is_selective(sample, rows, functions) and (sample.reads or topic is not Topic.PARAMETER):
+    is_selective = _is_selective(sample, rows, functions)
+    is_set_on_writes = any(not row.call.is_read for row in rows)
+    if not is_selective and not (topic is Topic.PARAMETER and is_set_on_writes and not sample.is_boolean):
         return
     # beside empty cells, 0 is a value like any other: "0 rows changed"
     is_empty_elsewhere = all(row.call.function in functions for row in sample.filled)
     unset = {""} if is_empty_elsewhere else set(filter(is_default, collect_cells(sample.rows)))
     only_constrains = is_revision(sample, topic) and not any(map(_lacks_amount, rows))
+    phrase = ("is filled only" if is_empty_elsewhere else "is set only") if is_selective else "is set"
     yield Tie(
-        phrase=f"is {'filled' if is_empty_elsewhere else 'set'} only for {format_functions(rows)}",
+        phrase=f"{phrase} for {format_functions(rows)}",
         affected=None if only_constrains else ~sample.mark(unset),
     )
+
+
+def find_options_in_text(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a URL or a command that restates the operation, and adds options to writes: `SET k v NX`."""
+    usual = {name for row in sample.reads for name in _QUERY_PARAMETER.findall(row.cell)}
+    for rows in group_by_case(row for row in sample.writes if row.cell):
+        has_options = any(set(_QUERY_PARAMETER.findall(row.cell)) - usual for row in rows)
+        if not topic.is_descriptive and all(row.call.key in row.cell.split()[1:] for row in rows):
+            has_options |= len({tuple(filter(str.isalpha, extract_template(row))) for row in rows}) > 1
+        if has_options:
+            affected = sample.history.calls(rows[0].call.function)
+            yield Tie(phrase=f"has options for {format_functions(rows)}", affected=affected)
 
 
 def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
@@ -105,11 +118,16 @@ def _estimate_agreement(sample: Sample, usual: set[str], reads: int) -> float:
 
 
 def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> bool:
-    """Return whether some function never sets the column, or the only function often leaves it empty."""
-    others = [row for row in sample.rows if row.call.function not in functions]
-    if others:
+    """Return whether these rows, which set the column, are only writes or only reads, and others lack it."""
+    if len({row.call.is_read for row in rows}) > 1:
+        return False
+    if all(row.call.meaning and row.call.meaning.is_read_only for row in rows):
+        # a word, such as the replica that answered, neither restricts nor changes the result of a read
+        has_digits = any(character.isdigit() for cell in sample.cells for character in cell)
+        return has_digits and not sample.is_boolean and bool(sample.writes)
+    if any(row.call.function not in functions for row in sample.rows):
         return True
-    return len(functions) == 1 and len(rows) < len(sample.rows) and len(sample.filled) < len(sample.rows)
+    return len(functions) == 1 and len(sample.filled) < len(sample.rows)
 
 
 def _lacks_amount(row: Row) -> bool:

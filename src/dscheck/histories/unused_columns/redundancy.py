@@ -59,12 +59,13 @@ def _is_rendering(sample: Sample) -> bool:
         return False
     groups = group_by_case(sample.filled)
     for first, *others in groups:
-        template = _extract_template(first)
-        if any(_extract_template(row) != template for row in others):
+        template = extract_template(first)
+        if any(extract_template(row) != template for row in others):
             return False
-    return any(_extract_template(row) != _WORD.findall(row.cell) for row in sample.filled)
+    return any(extract_template(row) != _WORD.findall(row.cell) for row in sample.filled)
 
 
-def _extract_template(row: Row) -> list[str]:
+def extract_template(row: Row) -> list[str]:
+    """Return the words of the cell that are not the operation's process, key or value."""
     own = set(_WORD.findall(f"{row.call.process} {row.call.key} {row.call.value}"))
     return [word for word in _WORD.findall(row.cell) if word not in own]
