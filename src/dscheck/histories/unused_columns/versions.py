@@ -109,7 +109,7 @@ def _outweighs_header(sample: Sample, topic: Topic) -> bool:
 
 
 def _goes_back(sample: Sample) -> bool:
-    """Return whether a read has an earlier time than the operation before it, which no clock would give it."""
+    """Return whether a read has an earlier time than the operation before it, unlike a clock."""
     history = sample.history
     return any(
         read.call.is_read
