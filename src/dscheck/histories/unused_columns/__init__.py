@@ -32,6 +32,7 @@ _DETECTORS: Final = (
     clocks.find_time,
     parameters.find_result,
     flags.find_outcome,
+    flags.find_errors,
     flags.find_misses,
     versions.find_repeated_keys,
     parameters.find_parameter,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from functools import partial
 from typing import Final
@@ -21,8 +22,10 @@ from dscheck.histories.unused_columns.ties import (
     empty_results,
     fail_operations,
     forget_outcomes,
+    format_functions,
 )
 
+_ERROR: Final = re.compile(r"fail|reject|refus|denied|abort|conflict|time.?out|timed.out|deadline|exception")
 _MAX_STATUSES: Final = 5
 _MANY_FAILURES: Final = 10
 
@@ -54,6 +57,28 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
         cleared_by=partial(fail_operations, rows),
         excused_by=partial(forget_outcomes, rows),
     )
+
+
+def find_errors(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find error codes or messages on operations that count as successful, but on no read with a result."""
+    witnesses = collect_cells(select_successful_reads(sample))
+    errors = {cell for cell in sample.cells - witnesses if _ERROR.search(cell)}
+    if not topic.is_descriptive and not sample.is_boolean and all(map(is_default, witnesses)):
+        misses = collect_cells(row for row in sample.reads if row.call.is_negative)
+        if len(misses) > 1 and any(map(is_default, misses)):
+            errors |= {cell for cell in misses if not is_default(cell)}
+    # a compare-and-set that returned false is already known to have been refused
+    rows = [
+        row for row in sample.filled if row.cell in errors and (row.call.is_read or not row.call.is_negative)
+    ]
+    if rows:
+        marked = sample.mark(collect_cells(rows))
+        yield Tie(
+            phrase=f"may report errors of {format_functions(rows)}",
+            role="outcome",
+            cleared_by=partial(fail_operations, marked),
+            excused_by=partial(forget_outcomes, marked),
+        )
 
 
 def find_unread_writes(sample: Sample, topic: Topic) -> Iterator[Tie]:

@@ -72,7 +72,7 @@ _FLAGS: Final = _split(
     "sampled sample sampling traced tls ssl https secure encrypted compressed gzip debug canary cache cached"
     " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
 )
-_TEXTS: Final = _split("msg message text note comment description detail details event template error err")
+_TEXTS: Final = _split("msg message text note comment description detail details event template")
 _FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by")
 """Words that say nothing on their own."""
 
@@ -88,6 +88,8 @@ _SELF_EXPLANATORY: Final = re.compile(
 def guess_topic(header: str, sample: Sample) -> Topic:
     """Return what the header suggests, if the cells have the form of such a column."""
     words = [word.lower() for word in re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", header)]
+    if header.rpartition(".")[2].isdigit():  # a position in a list or a line of text
+        words = []
     named = {word for word in words if word not in _FILLERS} or set(words)
     if named & _PARAMETERS:
         return Topic.PARAMETER

@@ -61,7 +61,9 @@ def find_amount(sample: Sample, topic: Topic) -> Iterator[Tie]:
 def find_parameter(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a column that only writes set, or only reads. Elsewhere it is empty or has a default."""
     rows = [row for row in sample.filled if not is_default(row.cell)]
-    if topic.is_descriptive or not rows:
+    if any(not row.call.is_read for row in rows):  # a read that seems to have found nothing may have failed
+        rows = [row for row in rows if not (row.call.is_read and row.call.is_negative)]
+    if topic.is_descriptive or all(row.call.is_negative for row in rows):
         return
     functions = {row.call.function for row in rows}
     is_selective = _is_selective(sample, rows, functions)
@@ -97,7 +99,7 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
     usual = collect_cells(witnesses)
     if topic.is_descriptive or sample.is_boolean or len(usual) != 1 or all(map(is_default, usual)):
         return
-    groups = group_by_case(sample.writes)
+    groups = group_by_case(row for row in sample.rows if not row.call.is_read or row.call.is_negative)
     varied = [row for rows in groups if len(collect_cells(rows) - {""}) > 1 for row in rows]
     if not varied or sum(row.cell in usual for row in sample.rows) < 2:
         return
@@ -124,7 +126,9 @@ def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> b
     if all(row.call.meaning and row.call.meaning.is_read_only for row in rows):
         # a word, such as the replica that answered, neither restricts nor changes the result of a read
         has_digits = any(character.isdigit() for cell in sample.cells for character in cell)
-        return has_digits and not sample.is_boolean and bool(sample.writes)
+        by_length = group_rows(rows, lambda row: len(row.call.value))
+        is_size = len(by_length) < len(rows) and all(len(collect_cells(same)) == 1 for same in by_length)
+        return has_digits and not is_size and not sample.is_boolean and bool(sample.writes)
     if any(row.call.function not in functions for row in sample.rows):
         return True
     return len(functions) == 1 and len(sample.filled) < len(sample.rows)
