@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from dscheck.histories.not_found import is_not_found_error
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.sample import (
     Row,
@@ -62,7 +63,9 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
 def find_errors(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find error codes or messages on operations that count as successful, but on no read with a result."""
     witnesses = collect_cells(select_successful_reads(sample))
-    errors = {cell for cell in sample.cells - witnesses if _ERROR.search(cell)}
+    errors = {
+        cell for cell in sample.cells - witnesses if _ERROR.search(cell) and not is_not_found_error(cell)
+    }
     if not topic.is_descriptive and not sample.is_boolean and all(map(is_default, witnesses)):
         misses = collect_cells(row for row in sample.reads if row.call.is_negative)
         if len(misses) > 1 and any(map(is_default, misses)):

@@ -54,7 +54,7 @@ class Call(NamedTuple):
     value: str
     """The result of a read, or the argument of a write."""
     is_negative: bool
-    """Whether a read found nothing, or a write returned false."""
+    """Whether it returned false, or is a read that found nothing."""
 
 
 class Row(NamedTuple):
@@ -152,7 +152,7 @@ class Sampler:
                 is_read = meaning.is_read_only or meaning.needs_result
             value = history.result[row] if is_read else history.argument[row]
             process, key, text = map(self._format, (history.process[row], history.key[row], value))
-            is_negative = not text if is_read else self._format(history.result[row]) in _FALSE
+            is_negative = text in ("", "false") if is_read else self._format(history.result[row]) in _FALSE
             self._calls[row] = Call(row, function, meaning, bool(is_read), process, key, text, is_negative)
         return self._calls[row]
 
