@@ -57,6 +57,7 @@ def test_unrelated_column_of_bits_is_listed_and_not_used(save_file):
         ("health", ["put,a,1,ok", "get,a,1,ok", "get,a,7,error"], "undecided"),
         ("health", ["put,a,1,ok", "get,a,1,ok", "get,a,1,error"], "holds"),
         ("status", ["put,a,1,200", "delete,a,,404"], "violated"),
+        ("status", ["put,a,1,200", "delete,b,Not Found,404", "get,a,1,200"], "holds"),
         ("status", ["get,a,-,200", "put,a,1,200", "get,a,1,200"], "holds"),
         ("found", ["put,a,1,", "get,b,0,false", "get,a,1,true"], "undecided"),
         ("sqlstate", ["put,a,1,00000", "put,a,2,40001", "get,a,1,00000"], "holds"),
@@ -83,8 +84,6 @@ def test_empty_role_declares_that_no_column_has_it(save_file):
     ("text", "message", "columns"),
     [
         (make_csv("op,value,reg", "write,1,x", "write,2,y", "read,1,x"), "'reg' may be the key", "key=reg"),
-        (make_csv("op,value,z", "write,1,x", "write,2,y", "read,1,x", "read,2,y"), "may be the key", "key=z"),
-        (make_csv("op,value,z", "write,1,", "read,,1"), "'z' may be the result", "result=z"),
         (make_csv("op,key,value,bucket", "put,a,1,p", "get,a,1,q"), "a part of the key", "key=key"),
         (make_csv("op,key,value,xid", "w,a,1,7", "r,a,1,7"), "may be the transaction", "transaction="),
         (make_csv("op,key,value", "put,,1", "get,a,"), "line 2: the row has no key", "key=key"),
@@ -107,9 +106,20 @@ def test_column_that_may_change_the_verdict_is_refused_until_named(text, message
     assert get_verdict(save_file(text), columns=columns) == "holds"
 
 
+@pytest.mark.parametrize(
+    ("rows", "role"),
+    [(("write,1,x", "write,2,y", "read,1,x", "read,2,y"), "key"), (("write,1,", "read,,1"), "result")],
+)
+def test_column_whose_data_suggest_a_role_leaves_no_verdict_until_named(rows, role, save_file):
+    path = save_file(make_csv("op,value,z", *rows))
+    result = verify(path)
+    assert (str(result.verdict), "column z" in result.sentence()) == ("undecided", True)
+    assert get_verdict(path, columns=f"{role}=z") == "holds"
+
+
 def test_unrecognised_times_make_the_verdict_undecided(save_file):
     path = save_file("n,client,op,value,t0,t1\n2,a,write,1,10,20\n3,b,read,,30,40\n")
-    assert 'columns="invoked=t0,returned=t1"' in str(verify(path).account.doubts[0])
+    assert all(word in str(verify(path).account.doubts[0]) for word in ("t0", 'columns="invoked='))
     assert (get_verdict(path), get_verdict(path, columns="invoked=t0,returned=t1")) == (
         "undecided",
         "violated",

@@ -132,7 +132,9 @@ def test_time_columns_must_have_compatible_units(tmp_path: Path) -> None:
         is VIOLATED
     )
     for times in (("start", "end_ms"), ("start", "duration_ms")):
-        with pytest.raises(HistoryError, match=r"start has no unit, but .*_ms has milliseconds; rename it"):
+        with pytest.raises(
+            HistoryError, match=r"start has no unit, but .*_ms has milliseconds; .*invoked=start:ms"
+        ):
             verify_text(tmp_path, format_stale_read(*times, since=0))
     text = format_stale_read("start", "end")
     with pytest.raises(HistoryError, match="a time column mixes seconds and milliseconds"):
@@ -143,7 +145,7 @@ def test_time_since_boot_is_not_mistaken_for_a_unix_timestamp(tmp_path: Path) ->
     """After some days of uptime, its nanoseconds have as many digits as Unix microseconds."""
     text = format_stale_read("start", "duration_ms", per_ms=1_000_000, since=1_700_000_000)
     with pytest.raises(
-        HistoryError, match="start may be in us since 1970, or in ns of another clock; rename"
+        HistoryError, match="start may be in us since 1970, or in ns of another clock; .*invoked=start:ns"
     ):
         verify_text(tmp_path, text)
     assert verify_text(tmp_path, text.replace("start", "start_ns")).verdict is VIOLATED

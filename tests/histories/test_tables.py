@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from dscheck import verify
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History, Operation
 from dscheck.histories.reading import read
@@ -273,7 +274,7 @@ def test_rounded_durations_are_widened(tmp_path: Path) -> None:
         assert history.invoked[1] < history.returned[0]
     with pytest.raises(HistoryError, match="ts may be either the start or the end of an operation; use"):
         read_json_rows(tmp_path, {**write, "ts": 5})
-    with pytest.raises(HistoryError, match="took has no unit; rename it, for example to took_ms"):
+    with pytest.raises(HistoryError, match='took has no unit; .* columns="duration=took:ms"'):
         read_json_rows(tmp_path, {"client": 1, "op": "write", "value": 1, "took": 2, "start": 1})
 
 
@@ -282,13 +283,13 @@ def test_rounded_durations_are_widened(tmp_path: Path) -> None:
     [
         (
             "client,op,key,vlaue",
-            "no column is the value, but 'vlaue' looks like a misspelling of it; rename it to val",
+            "no column is the value, but 'vlaue' looks like a misspelling of it; .*value=vlaue",
         ),
-        ("client,op,ky,value", "is the key, but 'ky' looks like a misspelling of it; rename it to key"),
+        ("client,op,ky,value", "is the key, but 'ky' looks like a misspelling of it; .*key=ky"),
         ("client,op,key,value,valeu", None),
         (
             "client,op,objcet,value",
-            "is the key, but 'objcet' looks like a misspelling of it; rename it to object",
+            "is the key, but 'objcet' looks like a misspelling of it; .*key=objcet",
         ),
     ],
 )
@@ -303,10 +304,11 @@ def test_misspelt_column_is_rejected(header: str, message: str | None, tmp_path:
 
 
 def test_cache_commands_map_to_key_value_functions(tmp_path: Path) -> None:
-    line = {"client": 1, "key": "x", "value": 1}
-    history = read_json_rows(tmp_path, *({**line, "op": op} for op in ("SET", "GET", "DEL")))
-    assert history.functions == ("put", "get", "delete")
-    assert read_json_rows(tmp_path, {**line, "op": "set"}).functions == ("set",), "ambiguous without a get"
+    calls = {"SET": 1, "GET": 1, "DEL": None}
+    lines = ({"client": 1, "key": "x", "op": op, "value": value} for op, value in calls.items())
+    history = read_json_rows(tmp_path, *lines)
+    assert history.functions == ("set", "get", "del")
+    assert verify(history).history.functions == ("put", "get", "delete")
 
 
 def test_operations_on_keys_need_the_key(tmp_path: Path) -> None:

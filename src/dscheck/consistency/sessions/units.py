@@ -9,7 +9,7 @@ import numpy as np
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.sessions import parameters
-from dscheck.histories.formats.columns.units import UNIT_NAMES
+from dscheck.histories.formats.columns.times import UNIT_NAMES
 from dscheck.histories.history import NEVER, History
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 import numpy as np
@@ -17,19 +18,29 @@ from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.formats.columns.cells import UNITS, is_error, parse_time
 from dscheck.histories.formats.columns.dates import rewrite_durations
+from dscheck.histories.formats.columns.fields import Rows
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, History, OtherReadings
 from dscheck.histories.values import NIL
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.meanings import meanings
 
-_READS: Final = ("read", "get", "load")
-_BLIND_WRITES: Final = ("write", "put", "set", "store")
 _MAX_LIFETIME: Final = 10**9
 """A larger number may be the time of expiry instead."""
 
 
-def allow_expiry(table: Table, history: History) -> History:
-    """Make the operations indeterminate whose results expiry may explain."""
-    if not table.has("ttl") or not (suspect := _mark_suspects(table, history)).any():
+def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> History:
+    """Make the operations indeterminate whose results expiry may explain.
+
+    Args:
+        rows: the row of the table that each operation begins in.
+        owners: for each row of the table, the row that its operation begins in.
+    """
+    if not table.has("ttl"):
+        return history
+    lifetimes = np.full(len(owners), NEVER)
+    np.minimum.at(lifetimes, owners, table.fields["ttl"].parse(partial(_parse_lifetime, table), np.int64))
+    if not (suspect := _mark_suspects(history, lifetimes[rows])).any():
         return history
     header = table.roles.header("ttl")
     remedy = f"if keys did not expire, use {format_option('columns', 'ttl=')}"
@@ -46,29 +57,27 @@ def allow_expiry(table: Table, history: History) -> History:
     return with_account(cautious, left_out=[omission])
 
 
-def _mark_suspects(table: Table, history: History) -> npt.NDArray[np.bool_]:
-    lifetimes: dict[int, int] = {}
-    for line, lifetime in zip(
-        table.lines, table.parse_column("ttl", lambda cell: _parse_lifetime(table, cell)), strict=True
-    ):
-        if lifetime is not None:
-            lifetimes[line] = min(lifetime, lifetimes.get(line, lifetime))
+def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     if history.micro is not None:
-        return _mark_transactions(history) if lifetimes else np.zeros(len(history), np.bool_)
+        return _mark_transactions(history) & (lifetimes != NEVER).any()
+    declared = meanings(history.functions).items()
+    is_read = history.calls(*(name for name, one in declared if one.is_lookup))
+    overwrites = history.calls(*(name for name, one in declared if one.overwrites))
+    deletes = history.calls(*(name for name, one in declared if one.deletes_key))
+    is_cas = history.calls(*(name for name, one in declared if one.argument is ArgumentKind.OLD_AND_NEW))
     starts, ends = history.invoke_time, history.return_time
-    expiries: dict[int, int] = {}
-    for row in np.flatnonzero(~history.calls(*_READS) & (history.outcome != FAIL)).tolist():
-        if (lifetime := lifetimes.get(int(history.line[row]))) is not None:
-            key, expiry = int(history.key[row]), -NEVER if starts is None else int(starts[row]) + lifetime
-            expiries[key] = min(expiry, expiries.get(key, NEVER))
-    earliest = np.array([expiries.get(key, NEVER) for key in history.key.tolist()], np.int64)
-    is_late = earliest != NEVER if ends is None else earliest <= ends
+    expiring = ~is_read & (history.outcome != FAIL) & (lifetimes != NEVER)
+    keys = np.unique(history.key, return_inverse=True)[1]
+    expiries = np.full(len(history), NEVER)
+    np.minimum.at(
+        expiries, keys[expiring], -NEVER if starts is None else starts[expiring] + lifetimes[expiring]
+    )
+    is_late = expiries[keys] != NEVER if ends is None else expiries[keys] <= ends
     # after an append or an increment, even a read that finds something may show that the key was reset
-    depends_on_state = ~history.calls(*_READS, *_BLIND_WRITES, "delete", "cas")
-    found_something = history.calls(*_READS) & (history.result != NIL)
-    found_something &= ~np.isin(history.key, history.key[depends_on_state])
+    depends_on_state = ~(is_read | overwrites | deletes | is_cas)
+    found_something = is_read & (history.result != NIL) & ~np.isin(keys, keys[depends_on_state])
     suspect: npt.NDArray[np.bool_] = is_late & (history.outcome == OK) & ~found_something
-    return suspect & ~history.calls(*_BLIND_WRITES)
+    return suspect & ~overwrites
 
 
 def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:
@@ -81,20 +90,20 @@ def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:
     return marked
 
 
-def _parse_lifetime(table: Table, cell: Any) -> int | None:
-    """Return the shortest lifetime in ns that a cell may mean; None for no expiry (empty, 0 or negative).
+def _parse_lifetime(table: Table, cell: Any) -> int:
+    """Return the shortest lifetime in ns that a cell may mean; NEVER for no expiry (empty, 0 or negative).
 
     Without a unit, the cell may count milliseconds, or the ticks of times that have no unit either.
     """
     if not is_error(cell):
-        return None
+        return NEVER
     durations, unit = rewrite_durations([str(cell)])
     if durations:
-        return int(durations[str(cell)]) * UNITS[unit] or None
+        return int(durations[str(cell)]) * UNITS[unit] or NEVER
     with suppress(ValueError):
         amount = parse_time(cell, "ns") or 0
         if amount <= 0:
-            return None
+            return NEVER
         unit = table.roles.units.get("ttl") or ("ns" if "ns" in table.units.defaulted.values() else "ms")
         return int(amount * UNITS[unit]) if amount < _MAX_LIFETIME else 0
     return 0

@@ -9,6 +9,7 @@ from typing import Final
 
 from dscheck.common import aliases
 from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.formats.columns.questions import OpenQuestions
 
 ROLES: Final[dict[str, tuple[str, ...]]] = {
     "process": (
@@ -85,6 +86,8 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""
 
+_TIME_SUFFIX: Final = re.compile("(at|time|timestamp)$")
+"""As in `started_at`."""
 _NATIVE_TIME_FIELDS: Final = {"call": "invoked", "return": "returned"}
 """The time fields of the native format. In a table that has both, `call` is a time rather than a function."""
 _SUFFICIENT_ROLES: Final = (
@@ -115,6 +118,8 @@ _AMBIGUOUS_WHEN_NESTED: Final = {"id", "type", "event", "phase"}
 """`user.id` is not a call id, and `error.type` is not an event."""
 _UNIT_SUFFIX: Final = re.compile(r"(?:[_ ([](ns|us|ms|s)[)\]]?|(?-i:(?<=[a-z])(Ns|Us|Ms)))$", re.IGNORECASE)
 """As in `start_ms`, `end [us]`, `startMs`."""
+_UNIT_OPTION: Final = re.compile(r"(.*):(ns|us|ms|s)")
+"""As in `duration=took:ms`."""
 _TIME_ROLES: Final[tuple[str, ...]] = ("time", "invoked", "returned", "duration", "ttl")
 
 
@@ -135,13 +140,16 @@ class Roles:
 
     def check(self, used: Iterable[str]) -> None:
         """Raise HistoryError if several columns match one of the `used` roles."""
+        questions = []
         for role in used:
             if role in self.conflicts:
                 first, *_ = headers = [self.headers[index].strip() for index in self.conflicts[role]]
                 has_duplicates = len(set(headers)) < len(headers)
                 fix = "rename one of them" if has_duplicates else f"choose one: {{columns={role}={first}}}"
                 names = " and ".join(map(repr, headers))
-                raise HistoryError(f"{names} may both be the {role}", fix=fix)
+                questions.append(HistoryError(f"{names} may both be the {role}", fix=fix))
+        if questions:
+            raise OpenQuestions(questions)
 
     def header(self, role: str) -> str:
         """Return the header of a role's column."""
@@ -161,17 +169,18 @@ class Roles:
             or {"argument", "result"} <= self.columns.keys()
         ):
             missing -= {"argument", "result", "value"}
+        questions = []
         for index, word in enumerate(map(_normalise_header, self.headers)):
             if index in self.columns.values() or word in valid_headers:
                 continue
             for role in sorted(missing, key=_ESSENTIAL_ROLES.index):
-                if near := [name for name in ROLES[role] if _is_typo(word, name)]:
+                if any(_is_typo(word, name) for name in ROLES[role]):
                     header = self.headers[index].strip()
                     problem = f"no column is the {role}, but {header!r} looks like a misspelling of it"
-                    fix = f"rename it to {near[0]} or use {{columns={role}={header}}}"
-                    raise HistoryError(
-                        problem, fix=f"{fix}; if there is no such column, use {{columns={role}=}}"
-                    )
+                    fix = f"if it is, use {{columns={role}={header}}}; if not, use {{ignore={header}}}"
+                    questions.append(HistoryError(problem, fix=fix))
+        if questions:
+            raise OpenQuestions(questions)
 
     def list_headers(self) -> str:
         """Format all headers for a message."""
@@ -228,7 +237,8 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
     Raises WrongOption if a mapped column is missing.
     """
     columns: dict[str, int] = {}
-    for role, name in mapping.items():
+    names = strip_units(mapping, headers)
+    for role, name in names.items():
         if not name:
             continue
         indices = [index for index, header in enumerate(headers) if header.strip() == name]
@@ -247,6 +257,7 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
     candidates = {
         role: [index for guess, index in unmapped if guess == role] for role in ROLES if role not in mapping
     }
+    candidates |= _find_suffixed_times(headers, columns, candidates, unmapped)
     columns |= {role: indices[0] for role, indices in candidates.items() if indices}
     conflicts = {role: indices for role, indices in candidates.items() if len(indices) > 1}
     event_columns = [index for guess, index in unmapped if guess == "event"]
@@ -262,13 +273,47 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
         for role in _TIME_ROLES
         if role in columns and (unit := _UNIT_SUFFIX.search(headers[columns[role]].strip()))
     }
+    units |= {role: mapping[role].rpartition(":")[2] for role in mapping if names[role] != mapping[role]}
     return Roles(headers, columns, units, conflicts, mapping)
+
+
+def strip_units(mapping: Mapping[str, str], headers: Sequence[str]) -> dict[str, str]:
+    """Return the header that the mapping names for each role: `took` for `took:ms`, unless that is one."""
+    present = {header.strip() for header in headers}
+    return {
+        role: match[1]
+        if role in _TIME_ROLES and name not in present and (match := _UNIT_OPTION.fullmatch(name))
+        else name
+        for role, name in mapping.items()
+    }
+
+
+def _find_suffixed_times(
+    headers: Sequence[str],
+    mapped: Collection[str],
+    candidates: Mapping[str, list[int]],
+    unmapped: Sequence[tuple[str | None, int]],
+) -> dict[str, list[int]]:
+    """Return the candidates for a missing time with headers such as `started_at`, if they give intervals."""
+    stems = {
+        index: _TIME_SUFFIX.sub("", _normalise_header(headers[index]))
+        for role, index in unmapped
+        if role is None
+    }
+    found = {
+        role: [index for index, stem in stems.items() if stem in ROLES[role]]
+        for role in ("invoked", "returned")
+        if candidates.get(role) == []
+    }
+    roles = ("invoked", "returned", "duration")
+    count = sum(bool(role in mapped or candidates.get(role) or found.get(role)) for role in roles)
+    return found if count > 1 else {}
 
 
 @aliases.keywords({"wanted": "mapping"})
 def is_history(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
     """Return whether a table with these headers has enough roles to be a history."""
-    has_all = set(mapping.values()) <= {*headers, ""}
+    has_all = set(strip_units(mapping, headers).values()) <= {*headers, ""}
     roles = assign_roles(headers, mapping).columns.keys() if has_all else set[str]()
     return any(required <= roles for required in _SUFFICIENT_ROLES)
 

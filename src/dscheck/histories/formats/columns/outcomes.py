@@ -7,7 +7,7 @@ under all readings. The verdict "holds" requires the other readings to pass too:
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
@@ -16,13 +16,9 @@ from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns.statuses import Status
-from dscheck.histories.formats.columns.table import NEEDS_RESULT
 from dscheck.histories.history import FAIL, INFO, OK
-from dscheck.histories.not_found import READS
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
 
-_NOT_FOUND_RESULTS: Final[Mapping[str, Any]] = {**dict.fromkeys(READS), "delete": False}
-"""The result of each function when it finds nothing."""
-_READ_ONLY: Final = {"read", "get", "load", "peek", "members", "elements"}
 _CERTAIN: Final = {Status.OK: OK, Status.FAILED: FAIL, Status.UNKNOWN: INFO}
 _SPECIFIC: Final = {Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND, Status.REJECTED, Status.FAILED}
 _UNSUCCESSFUL: Final = {Status.FAILED, Status.UNKNOWN, Status.REJECTED, Status.NEGATIVE}
@@ -45,6 +41,8 @@ class RowOutcome(NamedTuple):
     outcome: int | None
     result: tuple[Any] | None = None
     """The result that the status implies, in place of the cell's."""
+    is_unread: bool = False
+    """Whether the row lacks the result without which it proves nothing."""
 
 
 class SuspectedStatus(NamedTuple):
@@ -59,52 +57,55 @@ class SuspectedStatus(NamedTuple):
     def remedy(self) -> str:
         """Advice on how to declare the column's role."""
         option = format_option("columns", f"outcome={self.header}")
-        use = f"use {option}" if self.is_readable else "write ok, fail or info in it"
+        use = f"use {option}" if self.is_readable else "read it in a mapping"
         return f"{use}, or {format_option('columns', 'outcome=')} if it is about something else"
+
+
+class Evidence(NamedTuple):
+    """What a row says about its outcome."""
+
+    status: Status | None
+    suspected: SuspectedStatus | None = None
+    timed_out: bool = False
+    """Whether another cell of an unsuccessful row reports a timeout."""
+    found_nothing: bool = False
+    """Whether another cell says that nothing was found."""
+
+
+class Case(NamedTuple):
+    """All that the outcome of a row depends on."""
+
+    name: str
+    function: Function | None
+    """None if no built-in data type has the name."""
+    evidence: Evidence
+    has_result: bool
 
 
 @dataclass(slots=True)
 class OutcomeResolver:
-    """Resolves the outcomes of a table's rows under one reading, and counts the ambiguous ones."""
+    """Classifies outcomes under one reading, and counts the ambiguous ones."""
 
-    statuses: Sequence[Status | None]
-    suspected: Mapping[int, SuspectedStatus]
-    """Keyed by row."""
-    explain: Callable[[int], Status | None]
-    """Returns the status that a row's other cells suggest: UNKNOWN (a timeout), PERHAPS_NOT_FOUND or None."""
     reading: Reading = Reading.CAUTIOUS
     _ambiguous: Counter[tuple[str, str]] = field(default_factory=Counter)
     """The number of ambiguous operations for each (reason, remedy)."""
 
-    def resolve(self, row: int, function: str, status: Status | None = None) -> RowOutcome:
-        """Return the outcome of a row.
+    def resolve(self, case: Case, count: int) -> RowOutcome:
+        """Return the outcome of `count` rows that are alike."""
+        resolved, function = self._resolve_status(case, count), case.function
+        lacks_result = not case.has_result and resolved.result is None and resolved.outcome in (None, OK)
+        if lacks_result and function and function.needs_result:
+            remedy = "write null if nothing was found"
+            if not function.value_is_result:
+                remedy = f"if a column has it, use {format_option('columns', 'result=...')}"
+            if self._is_unknown(f"{case.name} without a result", remedy, count):
+                return RowOutcome(resolved.outcome, is_unread=True)
+        return resolved
 
-        `status` comes from the event column. It takes precedence over the row's own status, unless it is OK
-        or the
-        row's own status is UNKNOWN.
-        """
-        own = self.statuses[row]
-        status = own if status is None or (status is Status.OK and own) or own is Status.UNKNOWN else status
-        other = self.suspected.get(row)
-        if other and (
-            status in (None, Status.OK) or (status is Status.UNKNOWN and other.status in _SPECIFIC)
-        ):
-            if self._is_unknown(f"column {other.header} may be the outcome", other.remedy):
-                return RowOutcome(INFO)
-            status = other.status if self.reading is Reading.LITERAL else status
-        elif status in _UNSUCCESSFUL and (reason := self.explain(row)):
-            status = reason if reason is Status.UNKNOWN or function in _NOT_FOUND_RESULTS else status
-        if status is None or status in _CERTAIN:
-            return RowOutcome(status and _CERTAIN[status])
-        return self._resolve_ambiguous(status, function)
-
-    def with_reading(self, reading: Reading) -> OutcomeResolver:
-        """Return a resolver for the same rows under another reading."""
-        return OutcomeResolver(self.statuses, self.suspected, self.explain, reading)
-
-    def is_missing_result_unknown(self, function: str) -> bool:
-        """Count a successful read without a result, and return whether it is indeterminate."""
-        return self._is_unknown(f"{function} without a result", "write null if nothing was found")
+    def is_failed_step_unknown(self) -> bool:
+        """Count a committed transaction with an unsuccessful write, and return whether it is unknown."""
+        reason = "committed after an unsuccessful write"
+        return self._is_unknown(reason, "remove the write if it had no effect", 1)
 
     def iter_omissions(self) -> Iterator[Omission]:
         """Yield the operations that were counted as unknown because they are ambiguous."""
@@ -113,32 +114,53 @@ class OutcomeResolver:
                 count, "outcome", f"{reason}: counted as unknown", remedy=remedy, may_hide=True
             )
 
-    def is_failed_step_unknown(self) -> bool:
-        """Count a committed transaction with an unsuccessful write, and return whether it is unknown."""
-        return self._is_unknown(
-            "committed after an unsuccessful write", "remove the write if it had no effect"
-        )
+    def _resolve_status(self, case: Case, count: int) -> RowOutcome:
+        status, other, timed_out, found_nothing = case.evidence
+        if other and (
+            status in (None, Status.OK) or (status is Status.UNKNOWN and other.status in _SPECIFIC)
+        ):
+            if self._is_unknown(f"column {other.header} may be the outcome", other.remedy, count):
+                return RowOutcome(INFO)
+            status = other.status if self.reading is Reading.LITERAL else status
+        elif status in _UNSUCCESSFUL and found_nothing:
+            status = Status.PERHAPS_NOT_FOUND if _get_empty_result(case.function) else status
+        elif status in _UNSUCCESSFUL and timed_out:
+            status = Status.UNKNOWN
+        if status is None or status in _CERTAIN:
+            return RowOutcome(status and _CERTAIN[status])
+        return self._resolve_ambiguous(status, case, count)
 
-    def _resolve_ambiguous(self, status: Status, function: str) -> RowOutcome:
+    def _resolve_ambiguous(self, status: Status, case: Case, count: int) -> RowOutcome:
+        name, function = case.name, case.function
         remedy = (
             "write ok, fail or info as the outcome, and null for a read that found nothing, "
             f"or use {format_option('outcomes', 'STATUS=ok|fail|unknown|absent')}"
         )
         if status is Status.ACCEPTED:
-            is_indeterminate = function not in NEEDS_RESULT and self._is_unknown(
-                f"{function} was only accepted", remedy
-            )
-            return RowOutcome(INFO if is_indeterminate else OK)
-        if function in _NOT_FOUND_RESULTS and status is not Status.REJECTED:
-            reason = f"{function} may have found nothing"
-            if status is not Status.NOT_FOUND and self._is_unknown(reason, remedy):
+            if function and function.needs_result:
+                return RowOutcome(OK)
+            return RowOutcome(INFO if self._is_unknown(f"{name} was only accepted", remedy, count) else OK)
+        if status is not Status.REJECTED and (result := _get_empty_result(function)):
+            reason = f"{name} may have found nothing"
+            if status is not Status.NOT_FOUND and self._is_unknown(reason, remedy, count):
                 return RowOutcome(INFO)
-            return RowOutcome(OK, (_NOT_FOUND_RESULTS[function],))
-        if function in _READ_ONLY or self._is_unknown(f"{function} may have been rejected", remedy):
+            return RowOutcome(OK, result)
+        is_read = function is not None and function.effect is Effect.READ
+        if is_read or self._is_unknown(f"{name} may have been rejected", remedy, count):
             return RowOutcome(INFO)
-        return RowOutcome(OK, (False,)) if function == "cas" else RowOutcome(FAIL)
+        is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW
+        return RowOutcome(OK, (False,)) if is_cas else RowOutcome(FAIL)
 
-    def _is_unknown(self, reason: str, remedy: str) -> bool:
-        """Count an ambiguous operation, and return whether this reading makes it unknown."""
-        self._ambiguous[reason, remedy] += 1
+    def _is_unknown(self, reason: str, remedy: str, count: int) -> bool:
+        """Count ambiguous operations, and return whether this reading makes them unknown."""
+        self._ambiguous[reason, remedy] += count
         return self.reading is Reading.CAUTIOUS
+
+
+def _get_empty_result(function: Function | None) -> tuple[Any] | None:
+    """Return the result of a call that finds nothing, or None if the function has no such result."""
+    if function is None:
+        return None
+    if function.effect is Effect.REMOVE and function.result is ResultKind.CHANGED:
+        return (False,)
+    return (None,) if function.may_find_nothing else None

@@ -11,30 +11,10 @@ import numpy as np
 
 from dscheck.common.account import Account
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.events import has_call_ids
-from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import INFO, History
+from dscheck.specifications.meanings import match_functions
 
 _ASSUMPTION: Final = "a call that overlaps another of its process is in a session of its own (PROCESS#2, ...)"
-_OWNED_FUNCTIONS: Final = {"release", "unlock"}
-"""Their meaning depends on the process, which therefore cannot be split."""
-
-
-def with_unique_call_ids(table: Table) -> Table:
-    """Qualify the call ids of an event table with the process, if each process numbers its own calls."""
-    if not table.has("call", "process", "event") or has_call_ids(table):
-        return table
-    pairs = zip(table.cells("process") or (), table.cells("call") or (), strict=True)
-    qualified = table.with_cells("call", [f"{number} of {process}" for process, number in pairs])
-    return qualified if has_call_ids(qualified) else table
-
-
-def has_row_ids(table: Table) -> bool:
-    """Return whether the `call` column distinguishes the rows of each process."""
-    ids = table.cells("call") or ()
-    return len(set(zip(map(str, table.cells("process") or ()), map(str, ids), strict=False))) == len(
-        table.lines
-    )
 
 
 def has_overlaps(history: History) -> bool:
@@ -56,7 +36,7 @@ def split_processes(history: History) -> History:
     """
     if not has_overlaps(history):
         return history
-    if _OWNED_FUNCTIONS.intersection(history.functions):
+    if any(function.name == "release" for function in match_functions(history.functions, "mutex").values()):
         fix = "name the column of the thread that holds it: {columns=process=...}"
         raise HistoryError("calls of one process overlap, so the owner of a lock is unclear", fix=fix)
     is_timed = history.invoke_time is not None and history.return_time is not None

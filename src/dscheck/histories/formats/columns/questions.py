@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import HistoryError, WrongOption
 
 
 class OpenQuestions(HistoryError):  # noqa: N818 - it names what the user must settle
@@ -21,3 +22,28 @@ class OpenQuestions(HistoryError):  # noqa: N818 - it names what the user must s
             return super().__str__()
         heading = HistoryError(f"{len(self.questions)} open questions:", file=self.file)
         return "\n".join([str(heading), *(f"  - {question}" for question in self.questions)])
+
+
+class Questions:
+    """Collects the errors of independent checks, so that the user sees them all in one run."""
+
+    def __init__(self) -> None:
+        self._open: list[HistoryError] = []
+
+    def add(self, questions: Iterable[HistoryError]) -> None:
+        self._open.extend(questions)
+
+    @contextmanager
+    def collect(self) -> Iterator[None]:
+        """End the block at a HistoryError, and keep it as a question."""
+        try:
+            yield
+        except WrongOption:
+            raise
+        except HistoryError as error:
+            self.add(error.questions if isinstance(error, OpenQuestions) else [error])
+
+    def raise_any(self) -> None:
+        """Raise OpenQuestions unless there are none."""
+        if self._open:
+            raise OpenQuestions(self._open)

@@ -1,8 +1,9 @@
-"""The meaning of status words, status codes and error messages."""
+"""The meaning of one cell: a status word, an error message, or a code of HTTP, gRPC, errno or SQL."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Set
 from enum import Enum
 from typing import Any, Final
 
@@ -23,16 +24,18 @@ class Status(Enum):
     NEGATIVE = "unknown (perhaps failed or nothing found)"
 
 
-BINARY: Final = {"0": False, "false": False, "no": False, "1": True, "true": True, "yes": True}
+BINARY: Final = dict.fromkeys(("0", "false", "f", "no"), False) | dict.fromkeys(
+    ("1", "true", "t", "yes"), True
+)
 _WORDS: Final = {
-    Status.OK: "ok true yes 1 success succeeded committed commit done unset stored",
+    Status.OK: "ok true t yes 1 success succeeded committed commit done unset stored",
     Status.FAILED: "fail failed aborted abort rejected",
     Status.UNKNOWN: "info unknown timeout timed_out pending crashed error exception indeterminate cancelled "
     "canceled unavailable deadline_exceeded internal 408 499",
     Status.NOT_FOUND: "404 410 not_found notfound absent",
     Status.REJECTED: "conflict already_exists failed_precondition precondition_failed failure not_stored",
     Status.ACCEPTED: "202 303",
-    Status.NEGATIVE: "false no 0",
+    Status.NEGATIVE: "false f no 0",
 }
 _MEANINGS: Final = {word: status for status, words in _WORDS.items() for word in words.split()}
 _HTTP: Final = re.compile("[2-5][0-9]{2}")
@@ -48,15 +51,37 @@ _REJECTION: Final = re.compile(
     r"|\b(lock|lock.wait|statement).time.?out"
 )
 """Includes the codes of HTTP, gRPC and SQLSTATE."""
-_NO_ERROR: Final = {"ok", "no", "success", "00000", "-", "n/a"}
+_NO_ERROR: Final = {"ok", "no", "f", "success", "00000", "-", "n/a"}
 
-
+ZEROS: Final = {"0", "00000"}
+_CODE_HEADERS: Final = {"grpc", "errno", "sqlstate", "rc", "retcode", "returncode", "exit", "exitcode"}
+_CODE: Final = re.compile(r"-?[0-9]+|(?=.*[0-9])[0-9a-z]{5}")
+_GRPC: Final = {
+    "5": Status.NOT_FOUND,
+    **dict.fromkeys(("3", "6", "7", "9", "10", "11", "12", "16"), Status.REJECTED),
+}
+_ERRNO: Final = {
+    **dict.fromkeys(("2", "61"), Status.PERHAPS_NOT_FOUND),  # ENOENT, ENODATA
+    **dict.fromkeys(
+        ("4", "5", "32", "104", "110"), Status.UNKNOWN
+    ),  # EINTR, EIO, EPIPE, ECONNRESET, ETIMEDOUT
+}
+_SQLSTATE: Final = {
+    "01": Status.OK,  # a warning
+    "02": Status.PERHAPS_NOT_FOUND,
+    **dict.fromkeys(("08", "57", "58", "xx", "hy", "40003"), Status.UNKNOWN),
+}
+"""Keyed by SQLSTATE class, or by full code."""
 _DECLARED: Final = {
     "ok": Status.OK,
     "fail": Status.FAILED,
     "unknown": Status.UNKNOWN,
     "absent": Status.NOT_FOUND,
 }
+
+
+def split_words(text: str) -> set[str]:
+    return set(text.split())
 
 
 def lookup_declared(cell: Any) -> Status | None:
@@ -88,3 +113,26 @@ def classify_error(word: str) -> Status | None:
     if is_not_found_error(word):
         return Status.PERHAPS_NOT_FOUND
     return Status.REJECTED if _REJECTION.search(word) else Status.UNKNOWN
+
+
+def is_code_header(names: Set[str]) -> bool:
+    """Return whether the words of a header suggest codes in which zero is success."""
+    return bool(names & _CODE_HEADERS) or names >= {"return", "code"} or names >= {"sql", "state"}
+
+
+def are_codes(words: Set[str]) -> bool:
+    """Return whether all words are integers or have the form of an SQLSTATE."""
+    return all(map(_CODE.fullmatch, words))
+
+
+def classify_code(names: Set[str], word: str) -> Status:
+    """Return the meaning of a code in a column whose header has these words."""
+    if word in ZEROS:
+        return Status.OK
+    if "grpc" in names:
+        return _GRPC.get(word, Status.UNKNOWN)
+    if "errno" in names:
+        return _ERRNO.get(word.removeprefix("-"), Status.REJECTED)
+    if names & {"sqlstate", "state"} and len(word) == 5:
+        return _SQLSTATE.get(word) or _SQLSTATE.get(word[:2], Status.REJECTED)
+    return Status.NEGATIVE

@@ -2,192 +2,174 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
-from dscheck.histories.accounting import count_omission, with_account
-from dscheck.histories.building import Builder, Micro
+import numpy as np
+
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.operations import read_intervals
-from dscheck.histories.formats.columns.outcomes import OutcomeResolver
-from dscheck.histories.formats.columns.statuses import Status, normalise_word
-from dscheck.histories.formats.columns.table import Table, parse_micro_kind
-from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, SCAN, History
+from dscheck.histories.formats.columns.fields import check_rows, combine, group_rows, zip_columns
+from dscheck.histories.formats.columns.functions import MARKERS, STEPS, parse_micro_kind
+from dscheck.histories.formats.columns.operations import Operations, Resolved
+from dscheck.histories.formats.columns.outcomes import Case, Evidence, OutcomeResolver, RowOutcome
+from dscheck.histories.formats.columns.row_kinds import DERIVED_ID
+from dscheck.histories.formats.columns.schema import Schema
+from dscheck.histories.formats.columns.statuses import Status
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.formats.columns.times import Times
+from dscheck.histories.formats.columns.typed_cells import Cells, Step
+from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, SCAN
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.values import NIL
+from dscheck.specifications.meanings import declared_functions
 
 _DEFINITE: Final = {None, Status.OK, Status.FAILED, Status.UNKNOWN}
+_KEY_VALUE_NAMES: Final = {"read": "get", "delete": "delete"}
+"""The steps that may find nothing, and the function of a key-value store that each is like."""
 
 
-_MARKERS: Final = {
-    **dict.fromkeys(("begin", "start", "begin transaction", "start transaction"), "begin"),
-    "commit": "commit",
-    **dict.fromkeys(("abort", "rollback"), "abort"),
-}
-_MARKER: Final = -1
-"""Stands for the kind of micro-operation in a row that begins or ends a transaction."""
-_DERIVED_ID: Final = "of row "
-_STEP_HINTS: Final = {"read", "write", "get", "put", "append"}
+class _Row(NamedTuple):
+    """A step of a transaction, or a row that begins or ends it."""
+
+    line: int
+    marker: str | None
+    step: Step | None
+    """None for a marker, and for a read without a result."""
+    outcome: int | None
+    evidence: Evidence
 
 
-def with_transaction_ids(table: Table) -> Table:
-    """Number the transactions of each process by its begin and commit rows, where the rows have no id.
-
-    A row outside any transaction is a transaction by itself.
-    """
-    if not table.has("function", "process", "key") or table.has("micro") or table.has("event"):
-        return table
-    names = set(table.functions)
-    if names.isdisjoint(("commit", "abort", "rollback", "begin")) or names.isdisjoint(_STEP_HINTS):
-        return table
-    has_begins = any(_MARKERS.get(name) == "begin" for name in names)
-    ids = list(table.cells("transaction") or [None] * len(table.lines))
-    current: dict[str, Any] = {}
-    committed: dict[str, Any] = {}
-    for row, (process, name) in enumerate(
-        zip(map(str, table.cells("process") or ()), table.functions, strict=True)
-    ):
-        marker = _MARKERS.get(name)
-        if is_empty(ids[row]):
-            enclosing = current.get(process, committed.get(process) if marker == "abort" else None)
-            ids[row] = f"{_DERIVED_ID}{row + 1}" if marker == "begin" or enclosing is None else enclosing
-        committed[process] = ids[row] if marker == "commit" else None
-        if marker in ("commit", "abort"):
-            current.pop(process, None)
-        elif marker or not has_begins:
-            current[process] = ids[row]
-    if table.has("transaction"):
-        return table.with_cells("transaction", ids)
-    columns = {**table.roles.columns, "transaction": len(table.columns)}
-    roles = replace(table.roles, headers=[*table.roles.headers, "(begin to commit)"], columns=columns)
-    return replace(table, columns=[*table.columns, ids], roles=roles)
-
-
-def has_times(table: Table) -> bool:
-    """Return whether the table has at least two of start, end and duration."""
-    return sum(map(table.has, ("invoked", "returned", "duration"))) > 1
-
-
-def read_transaction_rows(table: Table, resolver: OutcomeResolver) -> History:
-    """Build the history.
-
-    A transaction lasts from its rows' earliest invocation to their latest completion.
-    """
-    if not table.has("function", "key"):
-        problem = "micro-operation rows need a function (r, w, append) and a key"
-        fix = f"the columns are {table.roles.list_headers()}; use {{columns=function=...,key=...}}"
-        raise HistoryError(problem, fix=fix)
-    markers = [_MARKERS.get(name) for name in table.functions]
-    starts, ends = read_intervals(table, needs_starts=not any(markers)) if has_times(table) else (None, None)
-    builder = Builder(table.name, table.format, ordered_in_time=starts is not None)
-    kinds = table.parse_column("function", _parse_kind)
-    keys, transaction_ids, has_result = table.values("key"), table.values("transaction"), table.mark_results()
-    arguments, results = (
-        table.values(role if table.has(role) else "value") for role in ("argument", "result")
-    )
-    processes = table.values("process") if table.has("process") else transaction_ids
-    code = builder.values.code
-    rows_by_transaction: dict[tuple[int, int], list[int]] = {}
-    for row, transaction_id in enumerate(transaction_ids):
-        rows_by_transaction.setdefault((code(processes[row]), code(transaction_id)), []).append(row)
-    has_begins, has_commits, empty = "begin" in markers, "commit" in markers, 0
-    for rows in rows_by_transaction.values():
-        outcomes: dict[int, int | None] = {}
-        micro: dict[int, Micro] = {}
-        for row in rows:
-            name = markers[row] or ("read" if kinds[row] == READ else MICRO_KINDS[kinds[row]])
-            outcomes[row], implied = (
-                (None, None) if name in ("begin", "abort") else resolver.resolve(row, name)
-            )
-            if kinds[row] == READ and implied is not None:
-                micro[row] = ("r", keys[row], None)
-            elif not markers[row] and (
-                kinds[row] != READ or has_result[row] or not resolver.is_missing_result_unknown("read")
-            ):
-                value = (results if kinds[row] in (READ, SCAN) else arguments)[row]
-                micro[row] = (MICRO_KINDS[kinds[row]], keys[row], value)
-        if not micro and all(markers[row] for row in rows):
-            empty += 1
+def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
+    """A transaction lasts from its rows' earliest invocation to their latest completion."""
+    table = schema.table
+    ids = table.fields["transaction"]
+    check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no transaction")
+    processes = table.fields.get("process", ids)
+    numbers, first_rows = group_rows(processes.cells.codes, ids.cells.codes)
+    grouped: list[list[_Row]] = [[] for _ in first_rows]
+    for number, row in zip(numbers.tolist(), _parse_rows(table, cells, resolver), strict=True):
+        grouped[number].append(row)
+    markers = cells.functions.names.recode(MARKERS.get)
+    has_begins, has_commits = "begin" in markers, "commit" in markers
+    kept, outcomes, steps = [], [], []
+    for number, rows in enumerate(grouped):
+        if all(row.marker for row in rows):
             continue
-        is_autocommit = (
-            has_begins and len(rows) == 1 and str(transaction_ids[rows[0]]).startswith(_DERIVED_ID)
+        name = ids.cells[first_rows[number]]
+        is_autocommit = has_begins and len(rows) == 1 and str(name).startswith(DERIVED_ID)
+        is_marked = any(row.marker for row in rows) or (has_commits and not is_autocommit)
+        outcome = (
+            _resolve_by_markers(rows, resolver, has_commits) if is_marked else _resolve_by_steps(rows, name)
         )
-        if any(markers[row] for row in rows) or (has_commits and not is_autocommit):
-            outcome = _resolve_by_markers(table, resolver, outcomes, micro, has_commits=has_commits)
-        else:
-            outcome = _resolve_by_steps(table, resolver, outcomes, transaction_ids[rows[0]])
-        first = None if starts is None else int(starts[rows].min())
-        if first == NEVER:
-            raise HistoryError("the row has no invocation time", line=table.lines[rows[0]])
-        last = (
-            None
-            if ends is None
-            else int(ends[[row for row in rows if markers[row] in ("commit", "abort")] or rows].max())
-        )
-        outcome = INFO if outcome == OK and last == NEVER else outcome
-        number = builder.invoke(
-            processes[rows[0]], "txn", at=first, line=table.lines[rows[0]], micro=micro.values()
-        )
-        builder.respond(number, outcome=outcome, at=first if last == NEVER else last)
-    return with_account(builder.build(), left_out=[count_omission(empty, "transaction", "without steps")])
+        dropped = (FAIL, INFO) if is_marked and outcome == OK else ()
+        kept.append(number)
+        outcomes.append(outcome)
+        steps.append([row.step for row in rows if row.step and row.outcome not in dropped])
+    resolved = Resolved(
+        Column.repeat("txn", len(kept)), np.array(outcomes, np.uint8), np.full(len(kept), NIL)
+    )
+    times = None
+    if schema.intervals is not None:
+        is_end = markers.map(lambda marker: marker in ("commit", "abort"), np.bool_)
+        if not any(markers.distinct):
+            check_rows(schema.intervals[0] == NEVER, table.lines, "the row has no invocation time")
+        starts, ends = (times[kept] for times in _merge_intervals(*schema.intervals, numbers, is_end))
+        check_rows(starts == NEVER, cells.lines[first_rows[kept]].tolist(), "the row has no invocation time")
+        resolved.outcome[(resolved.outcome == OK) & (ends == NEVER)] = INFO
+        times = starts, np.where(ends == NEVER, starts, ends)
+    return Operations(
+        first_rows[kept], first_rows[numbers], resolved, times, steps=steps if any(steps) else None
+    )
 
 
-def _parse_kind(cell: Any) -> int:
-    return _MARKER if normalise_word(cell) in _MARKERS else parse_micro_kind(cell)
+def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_Row]:
+    names = combine(_rename_missed_delete, cells.functions.names, cells.evidence)
+    kinds = table.fields["function"].with_cells(names).parse(_parse_kind, np.int64)
+    cases = zip_columns(names, cells.evidence, cells.has_value)
+    counts = np.bincount(cases.codes).tolist()
+    resolved = [
+        _resolve_row(*case, count, resolver) for case, count in zip(cases.distinct, counts, strict=True)
+    ]
+    values = np.where((kinds == READ) | (kinds == SCAN), cells.value, cells.argument)
+    rows = []
+    columns = cells.lines, cases.codes, kinds, cells.key, values
+    for line, code, kind, key, value in zip(*(column.tolist() for column in columns), strict=True):
+        (name, evidence, _), (outcome, implied, is_unread) = cases.distinct[code], resolved[code]
+        marker = MARKERS.get(name)
+        step = None if marker or is_unread else (kind, key, NIL if implied and kind == READ else value)
+        rows.append(_Row(line, marker, step, outcome, evidence))
+    return rows
 
 
-def _resolve_by_steps(
-    table: Table, resolver: OutcomeResolver, outcomes: Mapping[int, int | None], name: object
-) -> int:
-    _check_statuses(table, resolver, list(outcomes), name)
-    if FAIL in outcomes.values() and all(resolver.explain(row) is not Status.UNKNOWN for row in outcomes):
-        return FAIL
-    return INFO if {FAIL, INFO} & set(outcomes.values()) else OK
+def _rename_missed_delete(name: str, evidence: Evidence) -> str:
+    """A delete that did not find its key is a read of nil, since a step that deletes has no result."""
+    return "read" if STEPS.get(name) == "delete" and evidence.status is Status.NOT_FOUND else name
 
 
-def _resolve_by_markers(
-    table: Table,
-    resolver: OutcomeResolver,
-    outcomes: Mapping[int, int | None],
-    micro: dict[int, Micro],
-    *,
-    has_commits: bool,
-) -> int:
-    """Return the outcome that the commit or abort row gives, and drop unsuccessful steps from `micro`.
-
-    A rollback after a commit of unknown outcome proves nothing. Without either row the outcome is unknown,
-    unless the table never records commits.
-    """
-    markers = {row: _MARKERS.get(table.functions[row]) for row in outcomes}
-    if len(begins := [row for row, marker in markers.items() if marker == "begin"]) > 1:
-        problem = f"the transaction has already begun on line {table.lines[begins[0]]:,}"
-        raise HistoryError(problem, line=table.lines[begins[1]], fix="give each attempt an id of its own")
-    commits = {outcomes[row] for row, marker in markers.items() if marker == "commit"}
-    unsuccessful = [row for row in micro if outcomes[row] in (FAIL, INFO)]
-    if commits:
-        outcome = OK if commits & {None, OK} else INFO if INFO in commits else FAIL
-    else:
-        outcome = FAIL if "abort" in markers.values() else INFO if has_commits or unsuccessful else OK
-    has_lost_write = any(micro[row][0] not in ("r", "scan") for row in unsuccessful)
-    if outcome == OK and has_lost_write and resolver.is_failed_step_unknown():
-        return INFO
-    for row in unsuccessful if outcome == OK else ():
-        del micro[row]
-    return outcome
+def _parse_kind(name: str) -> int:
+    return -1 if name in MARKERS else parse_micro_kind(name)
 
 
-def _check_statuses(table: Table, resolver: OutcomeResolver, rows: Sequence[int], name: object) -> None:
-    """Raise HistoryError if the rows of a transaction disagree on its outcome.
+def _resolve_row(
+    name: str, evidence: Evidence, has_result: bool, count: int, resolver: OutcomeResolver
+) -> RowOutcome:
+    if MARKERS.get(name) in ("begin", "abort"):
+        return RowOutcome(None)
+    name = MARKERS.get(name) or MICRO_KINDS[parse_micro_kind(name)]
+    name = "read" if name == MICRO_KINDS[READ] else name
+    function = declared_functions("kv").get(_KEY_VALUE_NAMES.get(name, ""))
+    resolved = resolver.resolve(Case(name, function, evidence, has_result), count)
+    if name == "read" and not has_result and resolved.outcome in (FAIL, INFO):
+        return resolved._replace(is_unread=True)
+    return resolved
 
-    A statement may succeed in a transaction whose outcome is unknown.
-    """
+
+def _merge_intervals(starts: Times, ends: Times, numbers: Times, is_end: Mask) -> tuple[Times, Times]:
+    """Return the interval of each transaction. It ends with its commit or abort row, if it has one."""
+    count = int(numbers.max()) + 1
+    first, last = np.full(count, NEVER), np.full(count, -NEVER)
+    np.minimum.at(first, numbers, starts)
+    counted = is_end | ~np.isin(numbers, numbers[is_end])
+    np.maximum.at(last, numbers[counted], ends[counted])
+    return first, last
+
+
+def _resolve_by_steps(rows: Sequence[_Row], name: object) -> int:
+    """Raises HistoryError if the rows disagree. A step may succeed in a transaction of unknown outcome."""
     stated = [
         (row, status if status in _DEFINITE else Status.UNKNOWN)
         for row in rows
-        if (status := resolver.statuses[row]) is not Status.NOT_FOUND
+        if (status := row.evidence.status) is not Status.NOT_FOUND
     ]
     if any(status is Status.UNKNOWN for _, status in stated):
         stated = [(row, status) for row, status in stated if status not in (Status.OK, None)]
     for row, status in stated:
         if status is not stated[0][1]:
-            raise HistoryError(f"transaction {name} has two outcomes", line=table.lines[row])
+            raise HistoryError(f"transaction {name} has two outcomes", line=row.line)
+    outcomes = {row.outcome for row in rows}
+    if FAIL in outcomes and not any(
+        row.evidence.timed_out and not row.evidence.found_nothing for row in rows
+    ):
+        return FAIL
+    return INFO if outcomes & {FAIL, INFO} else OK
+
+
+def _resolve_by_markers(rows: Sequence[_Row], resolver: OutcomeResolver, has_commits: bool) -> int:
+    """Return the outcome that the commit or abort row gives.
+
+    A rollback after a commit of unknown outcome proves nothing. Without either row the outcome is unknown,
+    unless the table never records commits.
+    """
+    if len(begins := [row for row in rows if row.marker == "begin"]) > 1:
+        problem = f"the transaction has already begun on line {begins[0].line:,}"
+        raise HistoryError(problem, line=begins[1].line, fix="give each attempt an id of its own")
+    commits = {row.outcome for row in rows if row.marker == "commit"}
+    unsuccessful = [row.step for row in rows if row.step and row.outcome in (FAIL, INFO)]
+    if commits:
+        outcome = OK if commits & {None, OK} else INFO if INFO in commits else FAIL
+    elif any(row.marker == "abort" for row in rows):
+        outcome = FAIL
+    else:
+        outcome = INFO if has_commits or unsuccessful else OK
+    has_lost_write = any(kind not in (READ, SCAN) for kind, _, _ in unsuccessful)
+    return INFO if outcome == OK and has_lost_write and resolver.is_failed_step_unknown() else outcome

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.calls_and_returns import CALLS, RETURNS
+from dscheck.histories.formats.columns.row_kinds import CALLS, RETURNS
 from dscheck.histories.formats.columns.statuses import BINARY, Status, lookup_status, normalise_word
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field

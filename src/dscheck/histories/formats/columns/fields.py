@@ -1,0 +1,164 @@
+"""`Field`: a column with its header, and the operations on whole columns that the table reader needs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.errors import DscheckError
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import is_empty
+from dscheck.histories.formats.columns.mapping import split_header
+from dscheck.histories.formats.columns.statuses import normalise_word
+from dscheck.histories.sources.column import Column, Mask
+
+Rows = npt.NDArray[np.intp]
+
+_MAX_EXAMINED: Final = 2000
+"""Of a column with more distinct cells, such as ids or times, only the most frequent are decoded."""
+_OTHER: Final = "#"
+"""The word that stands for each of the remaining cells."""
+_IDENTIFIER: Final = re.compile(r"(?!.*([a-z]{2} | [a-z]{2})).*[0-9].*|\S{16,}", re.DOTALL)
+"""An id, a number or a date, as opposed to a word or a message."""
+
+
+@dataclass(frozen=True)
+class Field:
+    """A column of a table: its header, its cells, and the line of each row."""
+
+    header: str
+    cells: Column
+    lines: Sequence[int]
+
+    @cached_property
+    def names(self) -> set[str]:
+        """The words of the header."""
+        return split_header(self.header)
+
+    @property
+    def is_varied(self) -> bool:
+        """Whether it has too many distinct cells to hold statuses or kinds of events."""
+        return len(self.cells.distinct) > _MAX_EXAMINED
+
+    @cached_property
+    def words(self) -> Column:
+        """Each cell as a normalised word, or "" if it is empty."""
+        distinct = self.cells.distinct
+        if self.is_varied:
+            sample = (distinct[code] for code in range(0, len(distinct), len(distinct) // 200))
+            if all(not word or _IDENTIFIER.fullmatch(word) for word in map(_to_word, sample)):
+                return self._frequent_words
+        return self.cells.recode(_to_word)
+
+    @cached_property
+    def vocabulary(self) -> set[str]:
+        """The words that occur."""
+        return set(self.words.distinct) - {""}
+
+    @cached_property
+    def filled(self) -> Mask:
+        """A mask of the rows whose cell is neither empty nor a spelling of null."""
+        if self.is_varied:
+            return self._frequent_words.map(bool, np.bool_) & ~self.cells.mark_empty()
+        return self.words.map(bool, np.bool_)
+
+    @cached_property
+    def _frequent_words(self) -> Column:
+        counts = np.bincount(self.cells.codes)
+        repeated = np.flatnonzero(counts > 1)
+        frequent = repeated[np.argsort(-counts[repeated], kind="stable")[:_MAX_EXAMINED]]
+        words = Column.of([_OTHER, *(_to_word(self.cells.distinct[code]) for code in frequent.tolist())])
+        positions = np.zeros(len(counts), np.int32)
+        positions[frequent] = np.arange(1, len(words))
+        return words.take(positions[self.cells.codes])
+
+    @cached_property
+    def integers(self) -> tuple[Mask, npt.NDArray[np.int64]]:
+        """A mask of the distinct cells that are integers, and their values."""
+        return self.cells.distinct_integers()
+
+    @cached_property
+    def non_integers(self) -> list[Any]:
+        """The other distinct cells."""
+        codes = np.flatnonzero(~self.integers[0]).tolist()
+        distinct = self.cells.distinct
+        return list(map((distinct if len(codes) < _MAX_EXAMINED else list(distinct)).__getitem__, codes))
+
+    def with_cells(self, cells: Sequence[Any]) -> Field:
+        return replace(self, cells=Column.of(cells))
+
+    def parse_distinct(self, read: Callable[[Any], Any], cells: Sequence[Any] | None = None) -> list[Any]:
+        """Apply `read` to each distinct cell, or to these `cells`. Errors name the line and the column."""
+        parsed = []
+        for cell in self.cells.distinct if cells is None else cells:
+            try:
+                parsed.append(read(cell))
+            except (ValueError, OverflowError, DscheckError) as error:
+                row = int(np.argmax(self.cells.map(lambda other: _is_same(other, cell), np.bool_)))  # noqa: B023
+                raise HistoryError(f"{self.header}: {error}", line=self.line(row)) from None
+        return parsed
+
+    def parse(self, read: Callable[[Any], Any], dtype: npt.DTypeLike = object) -> npt.NDArray[Any]:
+        """Return `read(cell)` for each row."""
+        parsed: npt.NDArray[Any] = np.fromiter(self.parse_distinct(read), dtype)
+        return parsed[self.cells.codes]
+
+    def line(self, row: int) -> int:
+        return int(self.lines[row])
+
+
+def _to_word(cell: Any) -> str:
+    return "" if is_empty(cell) or cell != cell else normalise_word(cell)
+
+
+def _is_same(cell: Any, other: Any) -> bool:
+    return cell is other or (type(cell) is type(other) and repr(cell) == repr(other))
+
+
+def check_rows(invalid: Mask, lines: Sequence[int], problem: str, fix: str | None = None) -> None:
+    """Raise HistoryError at the first of the `invalid` rows, if there is one."""
+    if invalid.any():
+        raise HistoryError(problem, line=int(lines[int(np.argmax(invalid))]), fix=fix)
+
+
+def group_rows(*keys: npt.NDArray[Any]) -> tuple[npt.NDArray[np.int32], Rows]:
+    """Number the distinct combinations of some codes or masks, in the order of their first occurrence.
+
+    Return the number of each row, and the first row of each number.
+    """
+    count = len(keys[0])
+    combined, size = np.zeros(count, np.int64), 1
+    for key in keys:
+        width = int(key.max(initial=0)) + 1
+        combined, size = combined * width + key, size * width
+        if size > 2 * count + _MAX_EXAMINED:
+            distinct, combined = np.unique(combined, return_inverse=True)
+            size = len(distinct)
+    first = np.full(size, count)
+    np.minimum.at(first, combined, np.arange(count))
+    first_rows = np.sort(first[first < count])
+    numbers = np.zeros(size, np.int32)
+    numbers[combined[first_rows]] = np.arange(len(first_rows))
+    return numbers[combined], first_rows
+
+
+def count_groups(*keys: npt.NDArray[Any]) -> int:
+    """Count the distinct combinations of some codes or masks."""
+    return len(group_rows(*keys)[1])
+
+
+def zip_columns(*columns: Column | Mask) -> Column:
+    """Return the column of each row's tuple of cells."""
+    codes, first_rows = group_rows(*(c.codes if isinstance(c, Column) else c for c in columns))
+    return Column(codes, [tuple(column[row] for column in columns) for row in first_rows.tolist()])
+
+
+def combine(function: Callable[..., Any], *columns: Column | Mask) -> Column:
+    """Return the column of `function(*cells)`, calling it once for each distinct combination of cells."""
+    return zip_columns(*columns).recode(lambda cells: function(*cells))

@@ -1,0 +1,95 @@
+"""The function of each row, and what the data types declare about it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.option_names import format_option
+from dscheck.histories.history import MICRO_KINDS
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.specifications.functions import ArgumentKind, Effect, Function
+from dscheck.specifications.meanings import meanings, possible_meanings
+
+MARKERS: Final = {
+    **dict.fromkeys(("begin", "start", "begin transaction", "start transaction"), "begin"),
+    "commit": "commit",
+    **dict.fromkeys(("abort", "rollback"), "abort"),
+}
+"""The names in the rows that begin or end a transaction."""
+STEPS: Final = {
+    "read": "r",
+    "get": "r",
+    "write": "w",
+    "put": "w",
+    "set": "w",
+    "a": "append",
+    "del": "delete",
+} | {kind: kind for kind in MICRO_KINDS}
+"""The kind of micro-operation that each name stands for inside a transaction."""
+
+
+@dataclass(frozen=True)
+class Functions:
+    """A column of function names, in which "" is no function."""
+
+    names: Column
+    declared: Mapping[str, Function]
+    """The meaning of each name that a built-in data type has."""
+
+    @classmethod
+    def parse(cls, cells: Column) -> Functions:
+        names = cells.recode(_parse_name)
+        declared = meanings(names.distinct)
+        letters = {name: function.name for name, function in declared.items() if len(name) == 1}
+        if letters:  # r and w are spelt out, since several data types have them
+            names = names.recode(lambda name: letters.get(name, name))
+        return cls(names, meanings(names.distinct))
+
+    def mark(self, condition: Callable[[Function], bool]) -> Mask:
+        """Return a mask of the rows whose function is declared, and meets the condition."""
+        return self.names.map(lambda name: name in self.declared and condition(self.declared[name]), np.bool_)
+
+    def mark_named(self) -> Mask:
+        """Return a mask of the rows that have a function."""
+        return self.names.map(bool, np.bool_)
+
+    def mark_writes(self) -> Mask:
+        """Return a mask of the rows whose function needs an argument, whatever the data type."""
+        return self.names.map(_needs_argument, np.bool_)
+
+    def mark_value_arguments(self) -> Mask:
+        """Return a mask of the rows in which a shared value column holds the argument."""
+        return self.mark_named() & ~self.mark(lambda function: function.value_is_result)
+
+    def has(self, *names: str) -> bool:
+        """Return whether some row has one of these functions, or a synonym."""
+        return any(function.name in names for function in self.declared.values())
+
+
+def returns_value(function: Function) -> bool:
+    """Return whether a row of this function says nothing but its result."""
+    return function.needs_result and function.value_is_result
+
+
+def _needs_argument(name: str) -> bool:
+    possible = [one for one in possible_meanings(name) if one.argument is not ArgumentKind.STEPS]
+    return bool(possible) and all(one.needs_argument and one.effect is Effect.WRITE for one in possible)
+
+
+def _parse_name(cell: Any) -> str:
+    return "" if cell is None else str(cell).strip().removeprefix(":").lower()
+
+
+def parse_micro_kind(cell: Any) -> int:
+    """Parse the kind of a micro-operation. Raises ValueError for an unknown word."""
+    word = _parse_name(cell)
+    if word not in STEPS:
+        option = format_option("functions", f"{word[:40]}=...")
+        raise ValueError(
+            f"{word[:40]!r} is not a micro-operation; use one of {', '.join(MICRO_KINDS)}, or {option}"
+        )
+    return MICRO_KINDS.index(STEPS[word])

@@ -1,0 +1,172 @@
+"""The columns of times: their units, from headers or the magnitude of Unix timestamps, and their values."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from decimal import Decimal
+from functools import partial
+from typing import Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Guess
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import (
+    UNITS,
+    count_decimals,
+    count_integer_digits,
+    extract_zone,
+    is_fraction,
+    is_rounded,
+    parse_time,
+)
+from dscheck.histories.formats.columns.fields import Field, check_rows
+from dscheck.histories.history import NEVER
+from dscheck.histories.sources.column import Mask
+
+Times = npt.NDArray[np.int64]
+
+TIME_ROLES: Final = ("time", "invoked", "returned")
+UNIT_NAMES: Final = {"s": "seconds", "ms": "milliseconds", "us": "microseconds", "ns": "nanoseconds"}
+ROUNDED: Final = "has lost its precision: a spreadsheet has rounded it"
+ROUNDED_FIX: Final = "use the original file, or format the column as a number before saving"
+_BY_DIGITS: Final = {10: "s", 13: "ms", 16: "us", 19: "ns"}
+"""The unit of a Unix timestamp with this many digits, for the years 2001 to 2286."""
+_FLOAT_TOLERANCE: Final = Decimal("1e-15")
+"""The relative difference up to which two floats are the same time."""
+
+
+class _Digits(NamedTuple):
+    """How the times of a column are written."""
+
+    sizes: Collection[int]
+    """The numbers of digits before the point. Dates count as 0."""
+    decimals: int
+    has_fractions: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Units:
+    """The units of the time columns, keyed by role."""
+
+    named: Mapping[str, str]
+    """Specified by the header or by an option."""
+    by_size: Mapping[str, str]
+    """Inferred from the magnitude of the numbers."""
+    defaulted: Mapping[str, str]
+    """Neither of those: nanoseconds, or seconds if some time has a fraction."""
+    dates: Collection[str]
+    """The roles whose times are dates, which need no unit."""
+    decimals: Mapping[str, int]
+    """The largest number of digits after the point."""
+
+    def get(self, role: str) -> str | None:
+        """Return the unit of a role's numbers."""
+        return self.named.get(role) or self.by_size.get(role) or self.defaulted.get(role)
+
+    def resolution(self, role: str) -> int:
+        """Return the value of the last digit of a role's times, in nanoseconds."""
+        unit = self.get(role)
+        digits = max(count for other, count in self.decimals.items() if self.get(other) == unit)
+        return max(UNITS[unit or "s"] // int(10**digits), 1)
+
+    def iter_guesses(self, headers: Mapping[str, str]) -> Iterator[Guess]:
+        """Yield the units that were inferred for these columns, by role."""
+        inferred = {role: f"{unit} since 1970" for role, unit in self.by_size.items()} | dict(self.defaulted)
+        for unit in dict.fromkeys(inferred.values()):
+            if names := [headers[role] for role in inferred if role in headers and inferred[role] == unit]:
+                yield Guess(f"unit of {' and '.join(names)}", unit)
+
+
+def infer_units(fields: Mapping[str, Field], named: Mapping[str, str]) -> Units:
+    """Infer the units of the time columns, given the `named` ones. Raises HistoryError if one mixes units."""
+    digits = {role: _count_digits(fields[role]) for role in TIME_ROLES if role in fields}
+    sizes = {role: set(one.sizes) for role, one in digits.items()}
+    by_size: dict[str, str] = {}
+    defaulted: list[str] = []
+    for role, counts in sizes.items():
+        numbers = counts - {0}
+        if role in named or not numbers:
+            continue
+        if len(counts) > 1 and (numbers <= _BY_DIGITS.keys() or 0 in counts) and counts != {0, 19}:
+            kinds = [UNIT_NAMES[_BY_DIGITS[size]] for size in _BY_DIGITS if size in numbers] or ["numbers"]
+            problem = f"a time column mixes {' and '.join(['dates', *kinds] if 0 in counts else kinds)}"
+            raise HistoryError(problem, fix="write all times in one format")
+        if numbers <= _BY_DIGITS.keys():
+            alike = (named[other] for other in sizes if other in named and sizes[other] == numbers)
+            by_size[role] = next(alike, _BY_DIGITS[max(numbers)])
+        else:
+            defaulted.append(role)
+    default = "s" if any(digits[role].has_fractions for role in defaulted) else "ns"
+    dates = {role for role, counts in sizes.items() if counts == {0}}
+    decimals = {role: one.decimals for role, one in digits.items()}
+    return Units(named, by_size, dict.fromkeys(defaulted, default), dates, decimals)
+
+
+def _count_digits(field: Field) -> _Digits:
+    if plain := field.cells.plain_times():
+        return _Digits(plain.integer_digits, plain.decimals, plain.kind == "decimal")
+    cells = field.cells.distinct
+    sizes = {size for size in map(count_integer_digits, cells) if size is not None}
+    return _Digits(sizes, max(map(count_decimals, cells)), any(map(is_fraction, cells)))
+
+
+def parse_times(field: Field, unit: str | None) -> Times:
+    """Return a column's times in nanoseconds, with NEVER for empty cells. Numbers are in `unit`."""
+    if (times := _parse_plain(field, unit)) is not None:
+        return times
+
+    def read(cell: object) -> int:
+        exact = parse_time(cell, unit)
+        if isinstance(exact, int) and abs(exact) >= NEVER:
+            raise ValueError(f"the time {str(cell)[:40]} is too far from 1970")
+        return NEVER if exact is None else round(exact)
+
+    return field.parse(read, np.int64)
+
+
+def parse_stamps(fields: Mapping[str, Field]) -> dict[str, Times]:
+    """Return the database's own timestamps by role. Only their order matters."""
+    stamps = {role: fields[role] for role in ("begin_stamp", "commit_stamp") if role in fields}
+    unit = "s" if any(_count_digits(field).has_fractions for field in stamps.values()) else "ns"
+    return {role: parse_times(field, unit) for role, field in stamps.items()}
+
+
+def _parse_plain(field: Field, unit: str | None) -> Times | None:
+    plain = field.cells.plain_times()
+    if plain is None or (times := plain.nanoseconds(UNITS[unit or "ns"])) is None:
+        return None
+    return np.where(plain.is_empty, NEVER, times)
+
+
+def check_times(fields: Mapping[str, Field], units: Units) -> None:
+    """Raise HistoryError for mixed time zones, or for times that were or would be rounded."""
+    fields = {role: fields[role] for role in TIME_ROLES if role in fields}
+    zones = {role: _mark_zones(field) for role, field in fields.items()}
+    if units.by_size or any(has_zone.any() for _, has_zone in zones.values()):
+        for role, (is_local, _) in zones.items():
+            fix = "write all times in UTC, with the suffix Z"
+            check_rows(is_local, fields[role].lines, "this time has no time zone, but others do", fix)
+    if all(_parse_plain(field, units.get(role)) is not None for role, field in fields.items()):
+        return
+    by_nanosecond: dict[int, int | Decimal] = {}
+    for role, field in fields.items():
+        problem = f"{field.header} {ROUNDED}"
+        check_rows(field.cells.map(is_rounded, np.bool_), field.lines, problem, ROUNDED_FIX)
+        times = field.parse_distinct(partial(parse_time, unit=units.get(role)))
+        for exact, row in zip(times, field.cells.first_rows.tolist(), strict=True):
+            other = exact if exact is None else by_nanosecond.setdefault(round(exact), exact)
+            if exact != other and abs(exact - other) > abs(exact) * _FLOAT_TOLERANCE:
+                first, second = (f"{Decimal(time).normalize():f}" for time in (exact, other))
+                problem = f"{first} and {second} ns round to the same nanosecond"
+                raise HistoryError(problem, line=field.line(row), fix="write integers in a finer unit")
+
+
+def _mark_zones(field: Field) -> tuple[Mask, Mask]:
+    """Return masks of the dates without a time zone, and of those with one."""
+    if plain := field.cells.plain_times():
+        return ~plain.is_empty & ~plain.has_zone & (plain.kind == "date"), plain.has_zone
+    zones = field.cells.recode(extract_zone)
+    return zones.map(lambda zone: zone == "", np.bool_), zones.map(bool, np.bool_)

@@ -1,0 +1,149 @@
+"""Encode the columns of values, keys and ids. The spelling of null and of Booleans is that of the table."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import (
+    AMBIGUOUS_NULLS,
+    MISSING,
+    NOT_AVAILABLE,
+    detect_booleans,
+    parse_identifier,
+    parse_value,
+)
+from dscheck.histories.formats.columns.fields import Field
+from dscheck.histories.formats.columns.functions import Functions
+from dscheck.histories.values import Codes, Values
+
+VALUE_ROLES: Final = ("argument", "result", "value")
+ID_ROLES: Final = ("process", "transaction", "call")
+_NULL_SPELLINGS: Final = {*AMBIGUOUS_NULLS, *NOT_AVAILABLE, "-", "N/A"}
+_POSTGRES_BOOLEANS: Final = {"t": True, "f": False}
+_MAX_OWN_CODE: Final = 2**59
+"""An integer below this is its own code."""
+
+
+@dataclass(frozen=True)
+class Syntax:
+    """How the cells of a table spell values."""
+
+    booleans: Mapping[str, bool] = field(default_factory=dict)
+    whole_floats: Mapping[str, int] = field(default_factory=dict)
+    """The integers that cells such as "1.0" stand for."""
+    results: Mapping[str, Any] = field(default_factory=dict)
+    """Words such as `<nil>` that are no argument of any row, and their meaning as results."""
+    is_exact: bool = False
+    """Whether the cells are Python values, which need no parsing."""
+
+    def make_parser(self, role: str) -> Callable[[Any], Any]:
+        """Return the function that reads a cell of this role; it raises ValueError for an invalid one."""
+        if role in ID_ROLES:
+            return partial(_parse_required, role, self.make_parser("key"))
+        if self.is_exact:
+            return lambda cell: None if cell is MISSING else cell
+        if role == "key":
+            return parse_identifier
+        overrides = {**self.whole_floats, **({} if role == "argument" else self.results)}
+        if not overrides:
+            return partial(parse_value, words=self.booleans)
+        return lambda cell: (
+            overrides[text] if (text := _get_text(cell)) in overrides else parse_value(cell, self.booleans)
+        )
+
+    def encode(self, column: Field, role: str, values: Values) -> Codes:
+        """Return the code of each row's cell. Raises HistoryError for an invalid one."""
+        read, code = self.make_parser(role), values.code
+        if self.is_exact:
+            return column.parse(lambda cell: code(read(cell)), np.int64)
+        is_integer, integers = column.integers
+        codes = integers.copy()
+        is_large = (integers >= _MAX_OWN_CODE) | (integers <= -_MAX_OWN_CODE)
+        codes[is_large] = list(map(code, integers[is_large].tolist()))
+        codes[~is_integer] = column.parse_distinct(lambda cell: code(read(cell)), column.non_integers)
+        return codes[column.cells.codes]
+
+
+def infer_syntax(fields: Mapping[str, Field], functions: Functions, *, is_canonical: bool) -> Syntax:
+    """Infer the spellings from the columns of values. Raises HistoryError if Booleans have several.
+
+    Args:
+        is_canonical: whether dscheck wrote the table, so that 1.0 is never the integer 1.
+    """
+    columns = [fields[role] for role in VALUE_ROLES if role in fields]
+    texts = {_get_text(cell) for column in columns for cell in column.non_integers}
+    try:
+        booleans = detect_booleans([texts])
+    except ValueError as error:
+        raise HistoryError(str(error), fix="or write strings in JSON quotes") from None
+    floats = [text for text in texts if text.endswith(".0") and isinstance(parse_value(text), float)]
+    results: dict[str, Any] = dict.fromkeys(texts & _NULL_SPELLINGS)
+    if texts & _POSTGRES_BOOLEANS.keys() and not is_canonical and not _reads_letters(fields, functions):
+        results |= _POSTGRES_BOOLEANS
+    written = _collect_arguments(fields, functions) if floats or results else set()
+    results = {word: meaning for word, meaning in results.items() if word not in written}
+    if not floats or is_canonical:
+        return Syntax(booleans, {}, results)
+    # pandas writes 1 as 1.0 in a column with an empty cell. If both are written, they may be two values.
+    texts |= {str(number) for column in columns for number in column.integers[1][column.integers[0]].tolist()}
+    texts |= {item for text in texts if text[:1] == "[" for item in re.split(r"[][, ]", text)}
+    pairs = [{text, text[:-2]} for text in floats]
+    if any(pair <= written for pair in pairs) or not any(pair <= texts for pair in pairs):
+        return Syntax(booleans, {}, results)
+    return Syntax(booleans, {text: int(text[:-2]) for text in floats}, results)
+
+
+def _collect_arguments(fields: Mapping[str, Field], functions: Functions) -> set[str]:
+    if "argument" in fields:
+        return set(map(str, fields["argument"].cells.distinct))
+    if "value" in fields:
+        return set(map(str, fields["value"].cells.take(functions.mark_value_arguments()).distinct))
+    return set()
+
+
+def _reads_letters(fields: Mapping[str, Field], functions: Functions) -> bool:
+    """Return whether t or f is the result of a function that may return stored values, or is unknown."""
+    results = fields.get("result") or fields.get("value")
+    rows = ~functions.mark(lambda function: not function.may_find_nothing)
+    return results is None or any(letter in results.cells.take(rows) for letter in _POSTGRES_BOOLEANS)
+
+
+def check_mixed_types(column: Field, role: str) -> None:
+    """Raise HistoryError if a column has a string and a non-string that look alike, such as "7" and 7.
+
+    In CSV all cells are strings, so this cannot happen. In typed formats the system may distinguish the two.
+    """
+    kinds = column.cells.types - {type(None), type(MISSING)}
+    if str not in kinds or len(kinds) == 1:
+        return
+    code = Values().code
+    first_rows: dict[tuple[int, bool], int] = {}
+    cells = column.cells.distinct, column.parse_distinct(parse_value), column.cells.first_rows.tolist()
+    for cell, parsed, row in zip(*cells, strict=True):
+        is_text = type(cell) is str
+        first_rows.setdefault((code(parsed), is_text), row)
+        if parsed is not None and (earlier := first_rows.get((code(parsed), not is_text))) is not None:
+            problem = (
+                f"{cell!r:.40} is {'a' if is_text else 'not a'} string, unlike the same cell on line "
+                f"{column.line(earlier):,}, so they may be one {role} or two"
+            )
+            raise HistoryError(problem, line=column.line(row), fix="use one type for it")
+
+
+def _get_text(cell: Any) -> str:
+    """Return the text of a string or float cell, and "" for any other."""
+    return str(cell) if isinstance(cell, str | float) else ""
+
+
+def _parse_required(role: str, read: Callable[[Any], Any], cell: Any) -> Any:
+    identifier = read(cell)
+    if identifier is None:
+        raise ValueError(f"the row has no {role}")
+    return identifier
