@@ -236,3 +236,54 @@ def test_matrix_is_strict():
     arguments = ["--times", 1, "--json", "out.json"]
     assert dscheck("matrix", "sqlite", "--strict", *arguments).exit_code == 0
     assert json.loads(Path("out.json").read_text())[0]["account"]["strict"]
+
+
+JEPSEN = """\
+{:type :invoke, :f :write, :value 1, :process 0, :node "n1"}
+{:type :info, :f :start, :process :nemesis}
+{:type :ok, :f :write, :value 1, :process 0, :node "n1"}
+{:type :invoke, :f :read, :value nil, :process 1}
+{:type :ok, :f :read, :value 1, :process 1}
+"""
+TABLE = "client,op,value,start,end,host\n1,write,1,1,2,h\n2,read,1,3,4,h\n"
+
+
+def test_verify_accepts_what_jepsen_always_writes():
+    Path("run").mkdir()
+    Path("run/history.edn").write_text(JEPSEN)
+    Path("run/results.edn").write_text("{:valid? true}")
+    result = dscheck("verify", "run", "--strict")
+    assert (result.exit_code, "from the nemesis" in result.output) == (0, True), result.output
+
+
+def test_verify_needs_unused_input_to_be_ignored():
+    Path("logs").mkdir()
+    Path("logs/table.csv").write_text(TABLE)
+    Path("logs/notes.txt").write_text("a note")
+    assert dscheck("verify", "logs").exit_code == 0
+    result = dscheck("verify", "logs", "--strict")
+    assert result.exit_code == 3
+    assert "list the history's files explicitly" in result.output
+    assert "--ignore host" in result.output
+    assert dscheck("verify", "logs/table.csv", "--strict", "--ignore", "host").exit_code == 0
+
+
+@pytest.mark.parametrize("options", [[], ["--disk", "parts"]])
+def test_verify_is_undecided_after_a_warning(options):
+    Path("writes.edn").write_text("".join(JEPSEN.splitlines(keepends=True)[:3]))
+    lenient = dscheck("verify", "writes.edn", *options)
+    strict = dscheck("verify", "writes.edn", "--strict", *options)
+    assert (lenient.exit_code, strict.exit_code) == (0, 3)
+    assert "a strict check allows no warning: no operation returned" in strict.output
+
+
+def test_a_violation_in_a_history_has_no_strict_doubts():
+    Path("table.csv").write_text(TABLE.replace("read,1", "read,2"))
+    result = dscheck("verify", "table.csv", "--strict")
+    assert (result.exit_code, "a strict check" in result.output) == (1, False)
+
+
+@pytest.mark.slow
+def test_record_checks_its_history_strictly():
+    dscheck("record", "sqlite", "--strict", "--for", 0.2, "--clients", 2, "--into", "run")
+    assert json.loads(Path("run/verdict.json").read_text())["account"]["strict"]

@@ -128,6 +128,8 @@ _DAMAGE: list[Any] = [
 def damage(operations: list[Operation], random: Random) -> list[Operation]:
     """Return the operations with processes, times and outcomes, and with up to three damaged values."""
     damaged, overlap = deepcopy(operations), random.choice([5, 5, 15])
+    if random.random() < 0.4:  # the same strange key or value throughout gets further into the checkers
+        damaged = _substitute(damaged, random.choice(["x", "x", "a", 0, 1, 1, 2]), random.choice(_DAMAGE))
     for _ in range(random.choice([1, 1, 2, 3])):
         operation = random.choice(damaged)
         fields = ["txn"] if "txn" in operation else ["key", "argument", "argument", "result", "result"]
@@ -138,6 +140,14 @@ def damage(operations: list[Operation], random: Random) -> list[Operation]:
         operation |= {"process": number % 3, "type": outcome, "call": 10 * number}
         operation["return"] = 10 * number + overlap
     return damaged
+
+
+def _substitute(value: Any, old: Any, new: Any) -> Any:
+    if isinstance(value, list):
+        return [_substitute(item, old, new) for item in value]
+    if isinstance(value, dict):
+        return {name: _substitute(item, old, new) for name, item in value.items()}
+    return deepcopy(new) if type(value) is type(old) and value == old else value
 
 
 def _damage_value(value: Any, random: Random) -> Any:

@@ -21,7 +21,7 @@ from differential.agreement import DIRECT_MODES, without_measurements
 from differential.machine import Program, build
 from differential.strategies import programs
 from dscheck import Model, Node, Result, Verdict, action, always, explore, refines, require, var
-from dscheck.checker.search.checkpoint import CheckpointError
+from dscheck.checker.search.checkpoint import CheckpointError, _acquire_lock
 from sampling import scale_count
 
 SEARCHES: list[tuple[str, dict[str, Any]]] = [
@@ -311,3 +311,17 @@ def test_a_refused_command_is_not_saved_for_resume(tmp_path: Path) -> None:
     explore("two_phase_commit", states=50, checkpoint=tmp_path)
     assert "belongs to another search" in dscheck("explore", "peterson", "--checkpoint", tmp_path).output
     assert "was started from Python" in dscheck("resume", tmp_path).output
+
+
+def test_a_lock_file_that_is_removed_meanwhile_is_locked_again(tmp_path: Path, monkeypatch: Any) -> None:
+    fcntl = pytest.importorskip("fcntl")
+    file, flock, removals = tmp_path / "lock", fcntl.flock, [True]
+
+    def remove_then_lock(lock: Any, operation: int) -> None:
+        if removals and removals.pop():
+            file.unlink()  # as a refused search does, between another one's `open` and `flock`
+        flock(lock, operation)
+
+    monkeypatch.setattr(fcntl, "flock", remove_then_lock)
+    with _acquire_lock(file), pytest.raises(CheckpointError, match="another process is searching"):
+        _acquire_lock(file)

@@ -122,7 +122,7 @@ def _describe_unchecked(history: History, datatype: str, function: str, rows: Co
         remedy = "record true and false for that, or null if they only acknowledge the call"
         return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
     if not suspicion:
-        return Omission(f"results of {function}", len(rows), "read as acknowledgements")
+        return Omission(f"results of {function}", len(rows), "read as acknowledgements", ignored=True)
     remedy = "record null if they only acknowledge the call" + (
         _COUNTER_ADVICE if datatype == "counter" else ""
     )

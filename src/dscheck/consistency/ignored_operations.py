@@ -115,7 +115,7 @@ def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
         name = history.functions[number]
         subject = f"{plural(int(count), 'call')} of {name}"
         if simplify_name(name) in _HARMLESS:
-            omissions.append(Omission(subject, int(count), "no effect on the data"))
+            omissions.append(Omission(subject, int(count), "no effect on the data", ignored=True))
         else:
             remedy = _REMEDY.format(format_option("functions", "OLD=NEW"))
             reason = "not a function of the data type"
@@ -129,4 +129,5 @@ def _describe_blank(blank: Rows) -> list[Omission]:
     Like any timeout they may never have taken effect, so they hide nothing.
     """
     count = int(blank.sum())
-    return [Omission(plural(count, "transaction"), count, "unfinished, steps unknown")] if count else []
+    omission = Omission(plural(count, "transaction"), count, "unfinished, steps unknown", ignored=True)
+    return [omission] if count else []

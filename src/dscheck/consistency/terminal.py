@@ -82,7 +82,8 @@ def _format_parts(result: Verification) -> Iterator[Line]:
     if groups or not result.account.obstacle:  # otherwise every level is undecided for that reason
         yield Line("plain", "")
         yield from _format_levels(result)
-    yield from (Line("warning", f"  warning: {text}") for text in result.warnings)
+    if not result.account.strict:  # otherwise they are among the doubts
+        yield from (Line("warning", f"  warning: {text}") for text in result.warnings)
 
 
 def _format_levels(result: Verification) -> Iterator[Line]:

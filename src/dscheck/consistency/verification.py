@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -78,6 +78,8 @@ class Verification(Outcome):
             object.__setattr__(self, "account", derived)
         warnings = Account(warnings=(*list_other_warnings(self.history), *self.warnings))
         object.__setattr__(self, "account", merge_accounts(self.account, self.level_results) + warnings)
+        if self.account.strict and self.verdict is Verdict.VIOLATED:  # its doubts would only distract
+            object.__setattr__(self, "account", replace(self.account, strict=False))
         if self.account.verdict(complete=True) is not Verdict.HOLDS:
             downgraded = tuple(
                 undecided_if_holds(result, self.account.obstacle) for result in self.level_results

@@ -7,7 +7,14 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.specifications.equality import TypedMap, same, sort_canonically, typed_key, typed_map
+from dscheck.specifications.equality import (
+    TypedMap,
+    is_hashable,
+    same,
+    sort_canonically,
+    typed_key,
+    typed_map,
+)
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
 from dscheck.specifications.numbers import (
     Number,
@@ -118,7 +125,7 @@ class Bank(Specification):
         if isinstance(argument, Mapping):
             argument = tuple(argument[name] for name in _TRANSFER_FIELDS if name in argument)
         is_triple = isinstance(argument, tuple) and len(argument) == 3
-        if is_triple and _is_account(argument[:2]) and is_number(argument[2]):
+        if is_triple and is_hashable(argument[:2]) and is_number(argument[2]):
             return None
         return describe_bad_argument(call, "a map with from, to and a numeric amount, or a list of these")
 
@@ -236,12 +243,8 @@ def list_nil_balances(value: Any) -> list[Any]:
 def _parse_accounts(value: Any) -> Mapping[Any, Any] | None:
     if not isinstance(value, tuple):
         return value if isinstance(value, Mapping) else None
-    are_pairs = all(isinstance(item, tuple) and len(item) == 2 and _is_account(item[0]) for item in value)
+    are_pairs = all(isinstance(item, tuple) and len(item) == 2 and is_hashable(item[0]) for item in value)
     return dict(value) if are_pairs else dict(enumerate(value))
-
-
-def _is_account(name: Any) -> bool:
-    return all(map(_is_account, name)) if isinstance(name, tuple) else isinstance(name, Hashable)
 
 
 def parse_transfer(argument: Any) -> tuple[Any, Any, Number]:

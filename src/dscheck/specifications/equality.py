@@ -34,6 +34,11 @@ def typed_key(value: Any) -> Hashable:
     return (cls, "nan" if value != value else value)
 
 
+def is_hashable(value: Any) -> bool:
+    """Return whether the value can be a key of a dict, which a map or a list with a map cannot."""
+    return all(map(is_hashable, value)) if isinstance(value, tuple) else isinstance(value, Hashable)
+
+
 TypedMap = dict[Hashable, tuple[Any, Any]]
 """A map that keeps the keys 1, True and 1.0 apart: from `typed_key(key)` to (key, value)."""
 

@@ -11,9 +11,10 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.history import FAIL, SCAN, History
+from dscheck.histories.history import FAIL, SCAN, History, MicroOperations
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, Codes
 from dscheck.specifications.catalogue import is_own
+from dscheck.specifications.equality import is_hashable
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.specification import UNKNOWN, Call, Specification, format_literal
 
@@ -60,9 +61,19 @@ def _mark_plainly_valid(history: History, codes: Codes, kind: ArgumentKind) -> n
 def _check_scans(history: History) -> None:
     micro = history.micro
     assert micro is not None
-    for step in np.flatnonzero((micro.kind == SCAN) & (micro.value != NIL)).tolist():
+    is_scan = micro.kind == SCAN
+    if not is_scan.any():
+        return
+    for step in np.flatnonzero(is_scan & (micro.value != NIL)).tolist():
         result = history.values.value(int(micro.value[step]))
         if not isinstance(result, Mapping) and result != ():
-            row = int(np.searchsorted(micro.offsets, step, "right")) - 1
             problem = f"scan must return a map from key to value, not {format_literal(result)}"
-            raise history.error_at(row, problem)
+            raise history.error_at(_find_row(micro, step), problem)
+    for step in np.flatnonzero(~is_scan & (micro.key >= COMPOUND) & (micro.key < ATOM)).tolist():
+        if not is_hashable(key := history.values.value(int(micro.key[step]))):
+            problem = f"the key {format_literal(key)} contains a map, so no scan could return it"
+            raise history.error_at(_find_row(micro, step), problem, fix="use a number or a string")
+
+
+def _find_row(micro: MicroOperations, step: int) -> int:
+    return int(np.searchsorted(micro.offsets, step, "right")) - 1

@@ -23,6 +23,7 @@ from dscheck.consistency.level_result import INTERRUPT_REASON, Anomaly, Edge, Wi
 from dscheck.consistency.look_alikes import explain_look_alike
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import History
+from dscheck.specifications.equality import typed_key
 
 DirectFinding = tuple[str, int, int, int, int, int]
 """An anomaly without a cycle: its kind; the codes of the key, the element and the value read; the reader's
@@ -184,7 +185,7 @@ def classify_cycle(shape: str, edges: Sequence[Edge]) -> tuple[str, str]:
 
 
 def _find_common_name(shape: str, edges: Sequence[Edge], kinds: list[str]) -> str | None:
-    keys = {edge.key for edge in edges}
+    keys = {typed_key(edge.key) for edge in edges}
     sorted_kinds = sorted(kinds)
     if sorted_kinds == ["rw", "rw", "wr", "wr"] and shape != "G2-item":
         return "long fork"

@@ -31,6 +31,8 @@ _MAX_ACCIDENTAL_SCORE: Final = 20
 _MAX_LISTED_FILES: Final = 3
 _JEPSEN_TEXT_FILE: Final = "history.txt"
 """The complete history in an old Jepsen folder, whose `jepsen.log` repeats it."""
+_FILES_OF_RUNS: Final = ("history.edn", _JEPSEN_TEXT_FILE, "operations.json", "watch.json")
+"""Jepsen and etcd write these into a folder with logs, results and plots, which are no part of a history."""
 _BY_KEY_FOLDER: Final = "independent"
 _COMPRESSION_SUFFIXES: Final = (".gz", ".xz", ".bz2", ".zst")
 _MAGIC_BYTES: Final = 512
@@ -157,9 +159,11 @@ def report_skipped_files(others: Sequence[Path], first_read: Path, score: Scorer
         and score(path) > _MAX_ACCIDENTAL_SCORE
     ]
     rest = [path for path in others if path not in similar]
+    is_run = _strip_compression(first_read).name in _FILES_OF_RUNS
     for paths, may_hide in ((rest, False), (similar, True)):
         shown = (os.path.relpath(path, first_read.parent) if path in copies else path.name for path in paths)
         listed = list(islice(shown, _MAX_LISTED_FILES))
         names = ", ".join([*listed, "..."] if len(paths) > len(listed) else listed)
-        remedy = "list the history's files explicitly" if may_hide else ""
-        yield count_omission(len(paths), "file", f"in the folder: {names}", remedy=remedy, may_hide=may_hide)
+        remedy, ignored = "list the history's files explicitly", is_run and not may_hide
+        reason = f"in the folder: {names}"
+        yield count_omission(len(paths), "file", reason, remedy=remedy, may_hide=may_hide, ignored=ignored)

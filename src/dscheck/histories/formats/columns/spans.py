@@ -119,7 +119,7 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
         clocks = f"times of {len(hosts)} hosts are compared as if they had one clock"
         history.hints["warnings"] = [*history.hints.get("warnings", ()), clocks]
     left_out = [
-        count_omission(len(exported) - len(spans), "span", "exported twice"),
+        count_omission(len(exported) - len(spans), "span", "exported twice", ignored=True),
         count_omission(len(spans) - len(operations), "span", "without a key or a value"),
         count_omission(len(operations) - len(outer), "span", "nested in another operation"),
     ]
