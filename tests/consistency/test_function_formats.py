@@ -34,7 +34,7 @@ ARGUMENTS: dict[ArgumentKind, Callable[[Random, int], Any]] = {
     ArgumentKind.TRANSFER: lambda random, _: random.choice([("a", "b", 1), ("b", "a", 2)]),
     ArgumentKind.TIME: lambda _, position: position * 400_000_000,
 }
-MODELS = {"bank": "bank:initial={'a': 9, 'b': 9}"}
+MODELS = {"bank": "bank:initial={'a': 9, 'b': 9}", "sequence": "sequence:initial=0"}
 DATATYPES = [
     name
     for name, cls in SPECIFICATIONS.items()
@@ -64,8 +64,9 @@ def run(specification: Specification, calls: list[tuple[Function, Any]], lost: i
         if responses:
             result, after = responses[-1]
             state = state if position == lost else after
-            is_missing = result is None and function.needs_result and not function.may_find_nothing
-            rows.append(Row(function.name, argument, True if is_missing else result))
+            if result is None and function.needs_result and not function.may_find_nothing:
+                result = 0 if specification.name == "counter" else True
+            rows.append(Row(function.name, argument, result))
     return rows
 
 
@@ -92,7 +93,10 @@ def make_twins(datatype: str, target: Function) -> dict[Verdict, list[Row]]:
         lost = random.randrange(len(calls))
         if chosen[lost] is not target and attempt < 300:
             continue
-        twins = {Verdict.HOLDS: run(specification, calls, None), Verdict.VIOLATED: run(specification, calls, lost)}
+        twins = {
+            Verdict.HOLDS: run(specification, calls, None),
+            Verdict.VIOLATED: run(specification, calls, lost),
+        }
         if all(
             any(row.function == target.name for row in rows) and check(build(rows), model) is verdict
             for verdict, rows in reversed(twins.items())
@@ -102,9 +106,9 @@ def make_twins(datatype: str, target: Function) -> dict[Verdict, list[Row]]:
 
 
 def check(history: Any, model: str | None) -> Verdict | str:
-    level = None if model is None or model == "total-queue" else "linearizable"
+    levels = [] if model in (None, "total-queue") else ["linearizable"]
     try:
-        return verify(history, model=model, consistency=level).verdict
+        return verify(history, model=model, consistency=levels).verdict
     except DscheckError as error:
         return f"refused: {error}"
 
@@ -120,7 +124,9 @@ def to_edn(value: Any) -> str:
     return json.dumps(value)
 
 
-def list_events(rows: list[Row], functions: dict[str, Function], *, has_keys: bool) -> list[tuple[str, str, Any]]:
+def list_events(
+    rows: list[Row], functions: dict[str, Function], *, has_keys: bool
+) -> list[tuple[str, str, Any]]:
     """Return Jepsen's events. The completion of an update without a result repeats its argument."""
     events = []
     for name, argument, result in rows:
@@ -135,7 +141,16 @@ def list_records(rows: list[Row], *, is_shared: bool) -> list[dict[str, Any]]:
     for position, (name, argument, result) in enumerate(rows):
         shared = {"value": result if argument is None else argument}
         values = shared if is_shared else {"argument": argument, "result": result}
-        records.append({"client": "a", "op": name, **values, "start": 10 * position, "end": 10 * position + 5})
+        records.append(
+            {
+                "client": "a",
+                "op": name,
+                "key": "k",
+                **values,
+                "start": 10 * position,
+                "end": 10 * position + 5,
+            }
+        )
     return records
 
 
@@ -144,7 +159,9 @@ def to_csv(records: list[dict[str, Any]]) -> str:
     writer = csv.writer(text)
     writer.writerow(records[0])
     for record in records:
-        writer.writerow(cell if isinstance(cell, str | None) else json.dumps(cell) for cell in record.values())
+        writer.writerow(
+            cell if isinstance(cell, str | None) else json.dumps(cell) for cell in record.values()
+        )
     return text.getvalue()
 
 
@@ -155,7 +172,14 @@ def to_lines(records: list[dict[str, Any]]) -> str:
 def export(rows: list[Row], functions: dict[str, Function]) -> dict[str, Any]:
     """Return the text of each file that can hold the rows, by its name, and the rows as Python objects."""
     native = [
-        {"process": 0, "f": name, "argument": argument, "result": result, "call": 10 * at, "return": 10 * at + 5}
+        {
+            "process": 0,
+            "f": name,
+            "argument": argument,
+            "result": result,
+            "call": 10 * at,
+            "return": 10 * at + 5,
+        }
         for at, (name, argument, result) in enumerate(rows)
     ]
     exports: dict[str, Any] = {"own.jsonl": to_lines(native), "objects": native}
@@ -163,17 +187,19 @@ def export(rows: list[Row], functions: dict[str, Function]) -> dict[str, Any]:
     for has_keys in (False, True) if can_imply_keys and len({row.function for row in rows}) > 1 else (False,):
         events, stem = list_events(rows, functions, has_keys=has_keys), "keys" if has_keys else "jepsen"
         exports[f"{stem}.edn"] = "".join(
-            f"{{:type :{kind}, :f :{name}, :value {to_edn(value)}, :process 0}}\n" for kind, name, value in events
+            f"{{:type :{kind}, :f :{name}, :value {to_edn(value)}, :process 0}}\n"
+            for kind, name, value in events
         )
         exports[f"{stem}.json"] = json.dumps(
             [{"type": kind, "f": name, "value": value, "process": 0} for kind, name, value in events]
         )
     has_one_value = all(
-        row.argument is None if functions[row.function].value_is_result else row.result is None for row in rows
+        row.argument is None if functions[row.function].value_is_result else row.result is None
+        for row in rows
     )
     for is_shared in (False, True) if has_one_value else (False,):
         records, stem = list_records(rows, is_shared=is_shared), "value" if is_shared else "columns"
-        exports |= {f"{stem}.csv": to_csv(records), f"{stem}.jsonl": to_lines(records), f"{stem} objects": records}
+        exports |= {f"{stem}.csv": to_csv(records), f"{stem}.jsonl": to_lines(records)}
     return exports
 
 
@@ -184,18 +210,20 @@ def load(name: str, content: Any, folder: Path) -> Any:
     return folder / name
 
 
-@pytest.mark.sampled(25)
+@pytest.mark.sampled(50)
 @pytest.mark.parametrize(("datatype", "name"), NAMES)
 def test_a_name_gives_one_verdict_in_every_format(datatype: str, name: str, tmp_path: Path) -> None:
     functions = {
-        one: meant for function in SPECIFICATIONS[datatype].declarations for one, meant in function.by_name().items()
+        one: meant
+        for function in SPECIFICATIONS[datatype].declarations
+        for one, meant in function.by_name().items()
     }
     target, model = functions[name], MODELS.get(datatype, datatype)
     disagreements = {}
     for verdict, twin in make_twins(datatype, target).items():
         rows = [row._replace(function=name) if row.function == target.name else row for row in twin]
         assert check(build(rows), model) is verdict
-        detected = check(build(rows), None)
+        detected = check(build(rows), None) if verdict is Verdict.VIOLATED else None
         for file, content in export(rows, functions).items():
             history = load(file, content, tmp_path)
             if (found := check(history, model)) is not verdict:

@@ -142,3 +142,16 @@ def test_lookup_error_means_not_found_only_for_reads():
     with suppress(KeyError):
         recorder.watch(Store()).append("x", "a")
     assert recorder.history.outcome.tolist() == [OK, INFO]
+
+
+@pytest.mark.parametrize("error", [":key-does-not-exist", '[:key-does-not-exist "no such key"]'])
+def test_the_advice_names_an_option_that_works(error, tmp_path):
+    path = tmp_path / "history.edn"
+    path.write_text(
+        "{:type :invoke, :f :write, :value 1, :process 0}\n{:type :ok, :f :write, :value 1, :process 0}\n"
+        "{:type :invoke, :f :read, :process 1}\n{:type :ok, :f :read, :value 1, :process 1}\n"
+        f"{{:type :invoke, :f :read, :process 1}}\n{{:type :fail, :f :read, :process 1, :error {error}}}\n"
+    )
+    assert 'outcomes="key-does-not-exist=absent"' in str(verify(path))
+    assert str(verify(path, outcomes="key-does-not-exist=absent").verdict) == "violated"
+    assert verify(path, outcomes="key-does-not-exist=fail")

@@ -139,3 +139,15 @@ def test_page_renders_in_a_browser(tmp_path: Path, dark: bool) -> None:
     assert match_colour(picture, accent).sum() > 5000, "bars of keys, and lines"
     middle = match_colour(picture, bad)[300:1000, :1100].any(axis=0).nonzero()[0]
     assert 300 < middle.min() < middle.max() < 900, "failures appear during the fault"
+
+
+@pytest.mark.parametrize(
+    ("functions", "reads"), [("set load load", 2), ("offer get peek", 1), ("zadd zscore", 1)]
+)
+def test_reads_are_those_that_the_data_type_declares(functions: str, reads: int) -> None:
+    builder = Builder()
+    for function in functions.split():
+        builder.respond(builder.invoke(0, function, key="k"), None)
+    load = measure(builder.build()).load
+    assert load is not None
+    assert load.top[0].reads == reads

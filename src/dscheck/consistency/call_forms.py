@@ -20,7 +20,7 @@ from dscheck.common.aliases import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.excuses import EXCUSED
-from dscheck.consistency.function_names import restore_queue_methods
+from dscheck.consistency.function_names import canonicalise_functions
 from dscheck.consistency.vacuity import build_call
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import FAIL, History
@@ -67,7 +67,7 @@ def detect_call_form(history: History, specification: Specification) -> CallForm
     calls = {call for _, call in iter_watched(history) if call.arguments}
     if not calls:
         return CallForm.WITHOUT_OPTIONS
-    short = restore_queue_methods(history, specification)
+    short = canonicalise_functions(history, specification)
     evidence = _try_calls(short, specification, guesses_keys=any(KEY in call.arguments for call in calls))
     if evidence.needs_all != evidence.refuses_all:
         return CallForm.ALL_ARGUMENTS if evidence.needs_all else CallForm.WITHOUT_OPTIONS

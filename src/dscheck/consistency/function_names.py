@@ -41,10 +41,6 @@ def canonicalise_functions(history: History, model: str | Specification | None) 
     return history
 
 
-def restore_queue_methods(history: History, specification: Specification) -> History:
-    return canonicalise_functions(history, specification)
-
-
 def _list_used(history: History) -> set[str]:
     return {history.functions[number] for number in np.unique(history.function)}
 

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
-from dataclasses import fields, replace
-from typing import Any, Final
+from dataclasses import replace
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
-from dscheck.histories.history import FAIL, OK, History, renumber_positions
-from dscheck.specifications.meanings import PUTS_AND_TAKES
+from dscheck.consistency.membership_tests import resolve_membership_tests
+from dscheck.histories.history import FAIL, NEVER, OK, History, renumber_positions, select_rows
+from dscheck.histories.watched_calls import MEMBERSHIP
+from dscheck.specifications.functions import Effect
+from dscheck.specifications.meanings import PUTS_AND_TAKES, select_names
 
 _STATUS_METHODS: Final = {"qsize", "empty", "full", "task_done", "join"}
 _OWN_QUEUE_METHODS: Final = {"put_nowait", "get_nowait"}
@@ -21,17 +25,15 @@ _REMEDY: Final = "record true or false if it only tests the queue; otherwise use
 
 def drop_status_calls(history: History, specified: Collection[str] = ()) -> History:
     """Leave these calls out of a queue's history, except those of the `specified` functions."""
+    history = resolve_membership_tests(history, specified)
     names = sorted(_STATUS_METHODS.intersection(history.functions).difference(specified))
-    others = set(history.functions) - _STATUS_METHODS - _OWN_QUEUE_METHODS.intersection(specified)
+    others = (
+        set(history.functions) - _STATUS_METHODS - {MEMBERSHIP} - _OWN_QUEUE_METHODS.intersection(specified)
+    )
     is_queue = others and any(others <= set(pair) for pair in PUTS_AND_TAKES.values())
     if not names or not is_queue or history.micro is not None:
         return history
     dropped = history.calls(*names)
-    columns: dict[str, Any] = {
-        field.name: column[~dropped]
-        for field in fields(history)
-        if isinstance(column := getattr(history, field.name), np.ndarray)
-    }
     clears = int((dropped & _mark_clearing(history) & (history.outcome == OK)).sum())
     count = int(dropped.sum()) - clears
     omissions = (
@@ -39,12 +41,14 @@ def drop_status_calls(history: History, specified: Collection[str] = ()) -> Hist
         Omission(f"{plural(clears, 'call')} of empty", clears, "it may clear the queue", _REMEDY, True),
     )
     account = history.account + Account(left_out=tuple(one for one in omissions if one.count))
-    return renumber_positions(replace(history, **columns, account=account))
+    return renumber_positions(replace(select_rows(history, ~dropped), account=account))
 
 
 def find_cleared_keys(history: History) -> list[int]:
     """Return the codes of the queues that a call of `empty` may have cleared."""
-    keys: list[int] = np.unique(history.key[_mark_clearing(history)]).tolist()
+    keys: list[int] = np.unique(
+        history.key[_mark_clearing(history) | _mark_true_after_loss(history)]
+    ).tolist()
     return keys
 
 
@@ -52,4 +56,27 @@ def _mark_clearing(history: History) -> npt.NDArray[np.bool_]:
     """Return the calls of `empty` that may be commands: a test returns a Boolean."""
     is_test = np.isin(history.result, [history.values.code(True), history.values.code(False)])
     rows: npt.NDArray[np.bool_] = history.calls("empty") & (history.outcome != FAIL) & ~is_test
+    return rows
+
+
+def _mark_true_after_loss(history: History) -> npt.NDArray[np.bool_]:
+    """Return the calls of `empty` whose True may acknowledge a command.
+
+    That needs an earlier element that was never taken, and that `empty` never returned False.
+    """
+    calls, ok = history.calls("empty"), history.outcome == OK
+    rows: npt.NDArray[np.bool_] = calls & (history.result == history.values.code(True))
+    if not rows.any() or (calls & ok & (history.result == history.values.code(False))).any():
+        return np.zeros(len(history), np.bool_)
+    puts = history.calls(*select_names(history.functions, lambda one: one.effect is Effect.WRITE))
+    takes = history.calls(*select_names(history.functions, lambda one: one.takes_element)) & ok
+    untaken = Counter(zip(history.key[puts & ok].tolist(), history.argument[puts & ok].tolist(), strict=True))
+    untaken -= Counter(zip(history.key[takes].tolist(), history.result[takes].tolist(), strict=True))
+    first_loss: dict[int, int] = {}
+    for row in np.flatnonzero(puts & ok).tolist():
+        key, invoked = int(history.key[row]), int(history.invoked[row])
+        if untaken[key, int(history.argument[row])]:
+            first_loss[key] = min(first_loss.get(key, NEVER), invoked if history.ordered_in_time else -1)
+    for row in np.flatnonzero(rows).tolist():
+        rows[row] = first_loss.get(int(history.key[row]), NEVER) < history.returned[row]
     return rows

@@ -19,7 +19,7 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
-from dscheck.histories.history import NEVER, OK, History, OtherReadings
+from dscheck.histories.history import FAIL, NEVER, OK, History, OtherReadings
 from dscheck.histories.values import Codes
 from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.meanings import list_names, may_mean, select_names
@@ -109,8 +109,17 @@ def is_named_like_a_read(function: str) -> bool:
 
 
 def with_raised_reading(history: History, rows: Sequence[int]) -> History:
-    """Add the alternative reading in which these watched reads, which raised an exception, returned nil."""
-    if not rows or history.watched is None:
+    """Add the alternative reading in which these watched reads, which raised an exception, returned nil.
+
+    An exception in `no_effect` that a write has raised too is a rejection, unless its name says otherwise.
+    """
+    if history.watched is None:
+        return history
+    writes = history.calls(*select_names(history.functions, lambda one: one.overwrites))
+    rejections = {call.error for call in history.watched[writes & (history.outcome == FAIL)] if call}
+    rejections = {name for name in rejections if not is_not_found_error(name.lower())}
+    rows = [row for row in rows if history.watched[row].error not in rejections]
+    if not rows:
         return history
     counts = Counter(history.watched[row].error for row in rows)
     omissions = tuple(

@@ -17,7 +17,7 @@ from dscheck.histories.log_file import Json, snapshot_json
 from dscheck.histories.not_found import RAISED, is_named_like_a_read, is_plain_read
 from dscheck.histories.parameters import Parameters
 from dscheck.histories.read_errors import ErrorTypes, list_not_found_types, may_mean_not_found
-from dscheck.histories.watched_calls import FIELD
+from dscheck.histories.watched_calls import FIELD, MEMBERSHIP
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 if TYPE_CHECKING:
@@ -30,24 +30,23 @@ _QUEUE_KINDS: Final = {"Lifo": "stack", "Priority": "priority-queue"}
 
 @dataclass(frozen=True, slots=True)
 class WatchSettings:
-    """The recorder's `call` and `no_effect`, and the arguments of its `watch`."""
+    """The recorder's `call`, and the arguments of its `watch`."""
 
     call: Callable[..., Call]
-    no_effect: type[BaseException] | ErrorTypes
     not_found: ErrorTypes | None
     ignored: tuple[str, ...]
 
     def may_mean_not_found(self, error: Exception, key: Any) -> bool:
         if self.not_found is not None:
             return isinstance(error, self.not_found)
-        return may_mean_not_found(error, key, has_no_effect=isinstance(error, self.no_effect))
+        return may_mean_not_found(error, key)
 
 
 class RecordingProxy:
     """A proxy that records calls of public methods and forwards other attributes.
 
     It is not an instance of the target's class, and supports only the operators defined here. Reading,
-    assigning and deleting `proxy[key]` are recorded as get, put and delete.
+    assigning and deleting `proxy[key]` are recorded as get, put and delete, and `in` as MEMBERSHIP.
     """
 
     def __init__(self, target: Any, settings: WatchSettings) -> None:
@@ -81,7 +80,12 @@ class RecordingProxy:
             del self._target[key]
 
     def __contains__(self, item: Any) -> bool:
-        return item in self._target
+        is_key = hasattr(self._target, "get") or hasattr(self._target, "__getitem__")
+        argument, key = (None, item) if is_key else (item, None)
+        with self._call(MEMBERSHIP, _snapshot_or_describe(argument), key=_snapshot_or_describe(key)) as call:
+            is_member = item in self._target
+            call.set_result(is_member)
+            return is_member
 
     def __iter__(self) -> Any:
         return iter(self._target)

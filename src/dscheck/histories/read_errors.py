@@ -39,12 +39,11 @@ def list_not_found_types(function: str, declared: ErrorTypes | None) -> ErrorTyp
     return (*_NOT_FOUND, *(() if is_lookup else (IndexError,)), *(declared or ()))
 
 
-def may_mean_not_found(error: BaseException, key: Any, *, has_no_effect: bool) -> bool:
+def may_mean_not_found(error: BaseException, key: Any) -> bool:
     """Whether a read that raised this may have found nothing. Any error may, unless it shows another cause.
 
     Args:
         key: the key of the call, which the message may quote.
-        has_no_effect: whether the user has declared the error a definite failure.
     """
     if not isinstance(error, Exception) or _is_network_error(error):
         return False
@@ -58,7 +57,7 @@ def may_mean_not_found(error: BaseException, key: Any, *, has_no_effect: bool) -
     if is_not_found_error(message):
         return True
     is_fault = _is_standard_fault(error) or _TRANSIENT.search(message) or _has_transient_cause(error)
-    return not (has_no_effect or is_fault)
+    return not is_fault
 
 
 def _is_standard_fault(error: Exception) -> bool:

@@ -210,7 +210,6 @@ def _build_settings(
         raise TypeError(f"not_found must be an exception type or a tuple of them, not {not_found!r:.80}")
     return WatchSettings(
         partial(recorder.call, process=process),
-        recorder.no_effect,
         None if not_found is None else cast("ErrorTypes", types),
         (ignore,) if isinstance(ignore, str) else tuple(ignore),
     )

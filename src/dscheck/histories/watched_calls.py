@@ -23,6 +23,8 @@ from dscheck.histories.values import NIL
 FIELD: Final = "x-watch"
 """The name of the field in an operation. It is read only if the header has it too."""
 KEY: Final = "key"
+MEMBERSHIP: Final = "__contains__"
+"""The function that is recorded for the operator `in`."""
 _MARKER: Final = f'"{FIELD}"'.encode()
 
 

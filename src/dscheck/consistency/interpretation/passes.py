@@ -17,7 +17,7 @@ import numpy.typing as npt
 from dscheck.common.account import Account
 from dscheck.consistency import datatypes, workloads
 from dscheck.consistency.acknowledgements import normalise_results, warn_of_untaken_element
-from dscheck.consistency.function_names import canonicalise_functions, rename_functions, restore_queue_methods
+from dscheck.consistency.function_names import canonicalise_functions, rename_functions
 from dscheck.consistency.implicit_keys import infer_keys
 from dscheck.consistency.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.extras import leave_out_extras
@@ -127,10 +127,7 @@ def _name_functions(state: Interpretation) -> Interpretation:
     history, model, names = state.history, state.decisions.model, state.decisions.names
     if names is not None:
         return state.change(lambda one: rename_functions(one, names))
-    if isinstance(model, Specification):
-        renamed = restore_queue_methods(history, model)
-    else:
-        renamed = canonicalise_functions(history, model)
+    renamed = canonicalise_functions(history, model)
     names = {name: name for name in history.functions}
     for row in () if renamed is history else np.unique(history.function, return_index=True)[1]:
         names[history.functions[history.function[row]]] = renamed.functions[renamed.function[row]]

@@ -1,0 +1,95 @@
+"""Declarations of functions, in built-in data types and in a user's, and the queries on them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from dscheck import Specification, Verdict, verify
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
+from dscheck.specifications.meanings import declared_functions, meanings
+from dscheck.specifications.queue import FifoQueue
+from dscheck.specifications.specification import REFUSED, Call
+
+
+class Maximum(Specification):
+    name = "maximum"
+    declarations = (writer("raise_to", "bump"), reader("highest", "max"))
+
+    def initial(self) -> int:
+        return 0
+
+    def step(self, state: Any, call: Call) -> Any:
+        if call.function == "raise_to":
+            return max(state, call.argument) if call.returned(None) else REFUSED
+        return state if call.returned(state) else REFUSED
+
+
+def test_every_built_in_type_declares_its_functions() -> None:
+    for name, cls in SPECIFICATIONS.items():
+        assert cls.functions
+        assert tuple(declared_functions(name)) == cls.functions
+
+
+@pytest.mark.parametrize(
+    ("names", "name", "own", "effect"),
+    [
+        ("get set", "get", "get", Effect.READ),
+        ("get offer", "get", "dequeue", Effect.REMOVE),
+        ("get incr", "get", "read", Effect.READ),
+        ("send poll", "poll", "poll", Effect.UPDATE),
+        ("pollFirst frobnicate", "pollFirst", "pop_front", Effect.REMOVE),
+        ("get put generate", "generate", "generate", Effect.UPDATE),
+    ],
+)
+def test_the_other_names_decide_a_meaning(names: str, name: str, own: str, effect: Effect) -> None:
+    found = meanings(names.split())
+    assert (found[name].name, found[name].effect) == (own, effect)
+    assert "frobnicate" not in found
+
+
+def test_a_named_type_decides_a_meaning() -> None:
+    assert meanings(["get", "put"], "queue")["get"].takes_element
+
+
+def test_a_synonym_may_imply_more_than_its_function() -> None:
+    found = meanings(["lock", "tryLock", "add_and_get", "incrementAndGet"])
+    assert [found[name].needs_result for name in ("lock", "tryLock")] == [False, True]
+    assert [found[name].value_is_result for name in ("add_and_get", "incrementAndGet")] == [False, True]
+
+
+def test_own_declarations_give_names_synonyms_and_acknowledgements() -> None:
+    assert (Maximum.functions, Maximum.pure, Maximum.blind) == (("raise_to", "highest"), ("highest",), ())
+    calls = [(0, "bump", 5, "OK"), (0, "raiseTo", 3, "OK")]
+    assert verify([*calls, (0, "max", None, 5)], model=Maximum()).verdict is Verdict.HOLDS
+    assert verify([*calls, (0, "max", None, 3)], model=Maximum()).verdict is Verdict.VIOLATED
+
+
+def test_a_subclass_of_a_built_in_type_keeps_its_own_meaning() -> None:
+    class Sized(FifoQueue):
+        functions = (*FifoQueue.functions, "size")
+
+    assert Sized.functions == ("enqueue", "dequeue", "peek", "size")
+    assert not declared_functions(Sized())
+
+
+@pytest.mark.parametrize("member", [{"x": 1}, ("read", "write"), [], lambda self: 1])
+def test_another_member_called_declarations_is_left_alone(member: Any) -> None:
+    cls = type("Mine", (Maximum,), {"declarations": member})
+    assert vars(cls)["declarations"] is member
+    assert verify([(0, "bump", 5), (0, "max", None, 5)], model=cls()).verdict is Verdict.HOLDS
+
+
+def test_invalid_declarations_are_explained() -> None:
+    with pytest.raises(DscheckError, match="the name get for both read and take"):
+        type("Mine", (Specification,), {"declarations": (reader("read", "get"), reader("take", "get"))})
+    with pytest.raises(DscheckError, match="only Function objects, not 'write'"):
+        type("Mine", (Specification,), {"declarations": (reader("read"), "write")})
+    kinds: dict[str, Any] = {"argument": ArgumentKind.NONE, "result": ResultKind.VALUE}
+    with pytest.raises(DscheckError, match=r"the effect of read must be one of Effect\.NONE"):
+        Function("read", effect="read", **kinds)
+    with pytest.raises(DscheckError, match="must be a tuple of names, not 'get'"):
+        Function("read", "get", effect=Effect.READ, **kinds)
