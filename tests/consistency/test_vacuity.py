@@ -177,7 +177,7 @@ def test_counts_that_a_set_returns_may_hide_a_violation(tmp_path):
 
 
 def test_unchecked_results_of_delete_are_listed(tmp_path):
-    result = verify(save_history(tmp_path, [op("delete", None, False), *PAIRS["kv"][:2]]))
+    result = verify(save_history(tmp_path, [op("delete", None, 204), *PAIRS["kv"][:2]]))
     assert result.verdict is Verdict.HOLDS
     assert [omission.what for omission in result.account.left_out] == ["results of delete"]
 

@@ -131,9 +131,10 @@ def test_proxy_records_calls_and_preserves_behaviour() -> None:
     history = recorder.history
     assert [row[1:4] for row in rows(history)] == [
         *(("put", "Ada", None), ("get", None, "Ada"), ("find", None, "Ada")),
-        *(("put", 1, None), ("get", None, 1), ("delete", None, None), ("get", None, None)),
+        *(("put", 1, None), ("get", None, 1), ("__contains__", None, True)),
+        *(("delete", None, None), ("get", None, None)),
     ]
-    assert [history.operation(row).key for row in range(len(history))] == ["a"] * 3 + ["b"] * 4
+    assert [history.operation(row).key for row in range(len(history))] == ["a"] * 3 + ["b"] * 5
 
 
 def test_records_transactions_and_faults() -> None:

@@ -13,7 +13,7 @@ from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, Codes
 from dscheck.specifications.functions import ArgumentKind
-from dscheck.specifications.meanings import declared_functions
+from dscheck.specifications.meanings import declared_functions, may_mean
 from dscheck.specifications.specification import Specification
 
 _NO_ARGUMENT: Final = (ArgumentKind.NONE, ArgumentKind.TOKEN)
@@ -33,7 +33,11 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     if not functions or history.micro is not None:
         return history, ()
     takes_none = history.calls(*(one.name for one in functions if one.argument in _NO_ARGUMENT))
-    optional = history.calls(*(one.name for one in functions if one.argument is ArgumentKind.AMOUNT))
+    counting = (one.name for one in functions if one.argument is ArgumentKind.AMOUNT)
+    # `add "x"` is more likely meant for a set than for the counter x
+    optional = history.calls(
+        *(name for name in counting if not may_mean(name, lambda one: one.needs_argument))
+    )
     optional[optional] = _mark_strings(history, history.argument[optional])
     unexpected = (takes_none | optional) & (history.argument != NIL) & (history.argument != history.result)
     if name == "lock":
