@@ -121,7 +121,7 @@ def follow(
         declared = MappingOptions() if is_saved else get_options(function) or MappingOptions()
         request = Request(
             sources=sources,
-            read_options=read_options,
+            read_options=read_options._replace(records=declared.records),
             mapping=function,
             properties=_select_properties(model, properties),
             hidden=_expand_hidden(model, declared.hidden or None if hidden is None else hidden),

@@ -55,6 +55,8 @@ class ReadOptions(NamedTuple):
     """The path of the records in each JSON value, such as "hits.hits"."""
     table: str | None = None
     """The sheet of a workbook, or the table of a database."""
+    keeps_prefix: bool = False
+    """Whether the text before a JSON object becomes its field "prefix", unless it has that field."""
 
 
 class RecordReader:
@@ -176,6 +178,8 @@ class RecordReader:
                 problem = f"the line is not valid JSON ({getattr(error, 'msg', 'too deep or too long')})"
                 cut_off = "if the log was cut off, ignore its last line with {truncated=True}"
                 raise HistoryError(problem, line=number, fix=cut_off if is_last else SKIP_FIX) from None
+            if start and self._options.keeps_prefix and (prefix := line[:start].strip()):
+                record.setdefault("prefix", prefix)
             yield number, record
 
     def _find_object(self, line: str, number: int, previous: Any) -> int | None:
