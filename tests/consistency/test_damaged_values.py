@@ -91,6 +91,8 @@ def test_damaged_values_never_crash(name, tmp_path):
         (call("poll", None, "a"), ["--model", "log"], r"poll must return a list of \[offset, value\]"),
         (call("send", [["send", 0]]), [], r'a send must be \["send", key, value\]'),
         (txn(["scan", "*", 3]), [], "scan must return a map from key to value, not 3"),
+        (txn(["w", {}, 1], ["scan", "*", {}]), [], "the key {} contains a map, so no scan could return it"),
+        (txn(["add", "x", 1], ["r", "x", 3]), [], 'a read of the set "x" must return its elements, not 3'),
     ],
 )
 def test_the_message_has_the_place_and_the_expected_shape(operation, options, message, tmp_path):
@@ -99,6 +101,23 @@ def test_the_message_has_the_place_and_the_expected_shape(operation, options, me
     result = dscheck("verify", file, *options)
     assert result.exit_code == 4
     assert re.search(rf"own.jsonl, line 1: {message}", result.output), result.output
+
+
+def test_a_cycle_on_a_key_that_is_a_map_is_explained():
+    steps = [[["r", {"id": 1}, []], ["append", {"id": 1}, element]] for element in (1, 2)]
+    operations = [{**txn(*one), "process": n, "call": 0, "return": 1} for n, one in enumerate(steps)]
+    final = {**txn(["r", {"id": 1}, [1, 2]]), "process": 2, "call": 2, "return": 3}
+    assert "lost update" in str(verify([*operations, final]))
+
+
+def test_a_drained_queue_is_checked_on_disk(tmp_path):
+    operations = [
+        {**one, "process": 0, "type": "ok", "call": 2 * n, "return": 2 * n + 1}
+        for n, one in enumerate(DRAINED)
+    ]
+    file = tmp_path / "jepsen.edn"
+    file.write_text(FORMATS[file.name](operations))
+    assert verify(file, disk=tmp_path / "disk").verdict is Verdict.HOLDS
 
 
 def test_a_session_level_on_a_counter_names_convergent():

@@ -41,21 +41,22 @@ class PartitionMetadata:
     tables: bytes
     """The engine's serialised function names and fault records."""
 
-    def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.bool_]]:
+    def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.int64]]:
         """Decode a partition.
 
         Returns:
-            Its history, and a mask of the operations invoked at the instant at which their process became
-                free.
+            Its history, and the lines of the operations invoked at the instant at which their process
+                became free.
         """
         columns = restore_records(self.tables, records, FUNCTION_TABLE, **self.conventions)
         history = build_history(columns, path=Path(self.name), format=self.format, hints=dict(self.hints))
         notes = extract_notes(columns, history.values)
+        back_to_back = history.line[np.frombuffer(columns["back_to_back"], np.bool_)]  # drains add rows
         if self.conventions["jepsen"]:
             history = expand_drains(replace(history, events=pair_nemesis_faults(notes)))
         else:
             history = replace(history, events=pair_marked_faults(notes))
-        return history, np.frombuffer(columns["back_to_back"], np.bool_)
+        return history, back_to_back
 
 
 class Partition(NamedTuple):

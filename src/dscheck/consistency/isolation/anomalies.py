@@ -156,7 +156,7 @@ def build_cycle_anomaly(explainer: EdgeExplainer, shape: str, cycle: CycleResult
             edges=edges,
             minimal=is_shortest,
         ),
-        key=edges[0].key if len({edge.key for edge in edges}) == 1 else None,
+        key=edges[0].key if len({typed_key(edge.key) for edge in edges}) == 1 else None,
         has_others=edges_on_cycles > len(steps),
     )
 

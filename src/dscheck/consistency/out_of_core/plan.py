@@ -82,7 +82,7 @@ class PartitionPlan:
     def restore(self, partition: Partition) -> tuple[History, npt.NDArray[np.int64]]:
         """Return a partition as it was recorded, and the lines of its back-to-back invocations."""
         history, back_to_back = self.metadata.restore(partition.records)
-        return with_watched(history, partition.watched), history.line[back_to_back]
+        return with_watched(history, partition.watched), back_to_back
 
     def list_cut_functions(self) -> tuple[list[int], list[int]]:
         """Return the numbers of the blind and of the pure functions, which determine where a key can be cut.

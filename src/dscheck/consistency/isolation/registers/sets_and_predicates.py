@@ -47,6 +47,7 @@ from dscheck.histories.history import (
     MicroOperations,
 )
 from dscheck.histories.values import ATOM, COMPOUND, MAP, NIL, SET
+from dscheck.specifications.specification import format_literal
 
 IntArray = npt.NDArray[np.int64]
 _MicroOperation = tuple[int, int, int, int]
@@ -106,7 +107,15 @@ def _reduce_sets(history: History) -> ReducedHistory:
     for row in range(len(history)):
         for _, kind, key, value in _iter_micro_operations(history, row, {READ, ADD}):
             members = universe.setdefault(key, set())
-            members.update([value] if kind == ADD else _decode_items(history, value).tolist())
+            if kind == ADD:
+                members.add(value)
+            elif value == NIL or COMPOUND <= value < ATOM:
+                members.update(_decode_items(history, value).tolist())
+            elif history.outcome[row] == OK:
+                name, result = map(format_literal, map(history.values.value, (key, value)))
+                raise history.error_at(
+                    row, f"a read of the set {name} must return its elements, not {result}"
+                )
     value_of, code = history.values.value, history.values.code
     names = {
         (key, element): code((value_of(key), value_of(element)))
