@@ -46,6 +46,9 @@ class LazyAtoms(Sequence[Any]):
     def append(self, atom: Any) -> None:
         self._appended.append(atom)
 
+    def extend(self, atoms: Sequence[Any]) -> None:
+        self._appended.extend(atoms)
+
     def _unpack(self, index: int) -> Any:
         begin = self._ends[index - 1] if index else 0
         data = bytes(self._packed[begin : self._ends[index]])

@@ -12,10 +12,11 @@ integers need no table. Compounds and atoms are interned: equal values share a c
 from __future__ import annotations
 
 from array import array
-from collections.abc import Sized
+from collections.abc import Sequence, Sized
 from dataclasses import dataclass, field
 from decimal import Decimal
 from fractions import Fraction
+from itertools import count
 from typing import Any, Final
 
 import numpy as np
@@ -87,6 +88,15 @@ class Values:
         if isinstance(value, str | bool | float | bytes | int | Fraction) or _is_decimal(value):
             return self._intern_atom(value)
         raise DscheckError(f"a {type(value).__name__} cannot be a value of a history: {value!r}")
+
+    def code_texts(self, texts: Sequence[str]) -> list[int]:
+        """Return the codes of many distinct strings, faster than `code` would."""
+        codes = self._get_atom_codes()
+        keys = [(str.__name__, text) for text in texts]
+        new = [key for key in keys if key not in codes]
+        codes.update(zip(new, count(ATOM + len(self.atoms)), strict=False))
+        self.atoms.extend([text for _, text in new])
+        return list(map(codes.__getitem__, keys))
 
     def value(self, code: int) -> Any:
         """Decode a code. Lists become tuples, and sets become frozensets."""

@@ -21,7 +21,7 @@ from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.sources.column import MISSING as MISSING
 
-_NULLS: Final = ("", "nil", "null", "None", "NULL")
+NULLS: Final = ("", "nil", "null", "None", "NULL")
 AMBIGUOUS_NULLS: Final = {
     "<nil>",
     "(nil)",
@@ -37,13 +37,13 @@ AMBIGUOUS_NULLS: Final = {
 """Spellings of null in Go, redis-cli, database dumps and others. They could also be real values."""
 NOT_AVAILABLE: Final = {"NaN", "nan", "<NA>", "NA"}
 """Spellings of null in pandas and R."""
-_EMPTY: Final = {*_NULLS, *AMBIGUOUS_NULLS}
+_EMPTY: Final = {*NULLS, *AMBIGUOUS_NULLS}
 """All of these mean null in a column that holds no values, such as a time."""
 _BLANK: Final = _EMPTY | NOT_AVAILABLE
 _BOOLEAN_SPELLINGS: Final = (("true", "false"), ("True", "False"), ("TRUE", "FALSE"))
 _CANONICAL_BOOLEANS: Final[Mapping[str, bool]] = {"true": True, "false": False}
 """Used for identifiers, and for values unless the table has another spelling."""
-_ALL_BOOLEANS: Final = {word: word.lower() == "true" for words in _BOOLEAN_SPELLINGS for word in words}
+ALL_BOOLEANS: Final = {word: word.lower() == "true" for words in _BOOLEAN_SPELLINGS for word in words}
 _INTEGER: Final = re.compile(r"-?[1-9][0-9]{0,999}|0")
 _FLOAT: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?(e[+-]?[0-9]+)?")
 _LENIENT_INTEGER: Final = re.compile(r"[+-]?[0-9]{1,1000}")
@@ -70,7 +70,7 @@ def detect_booleans(columns: Iterable[Iterable[Any]]) -> Mapping[str, bool]:
     Raises ValueError if it has several, because `true` and `True` might be different values.
     """
     words_seen = {
-        cell for column in columns for cell in column if isinstance(cell, str) and cell in _ALL_BOOLEANS
+        cell for column in columns for cell in column if isinstance(cell, str) and cell in ALL_BOOLEANS
     }
     used = [words for words in _BOOLEAN_SPELLINGS if words_seen.intersection(words)]
     if len(used) > 1:
@@ -86,7 +86,7 @@ def parse_identifier(cell: Any) -> Any:
     """
     if not isinstance(cell, str):
         return _normalise(cell)
-    if cell in _NULLS:
+    if cell in NULLS:
         return cell or None
     try:
         parsed = parse_value(cell)
@@ -102,7 +102,7 @@ def parse_value(cell: Any, words: Mapping[str, bool] = _CANONICAL_BOOLEANS) -> A
     """
     if not isinstance(cell, str):
         return _normalise(cell)
-    if cell in _NULLS:
+    if cell in NULLS:
         return None
     if cell in words:
         return words[cell]
@@ -149,7 +149,7 @@ def _is_safe_unquoted(text: str) -> bool:
     if text.startswith(("=", "+", "-", "@")):
         return False
     try:
-        return bool(parse_value(text, _ALL_BOOLEANS) == text)
+        return bool(parse_value(text, ALL_BOOLEANS) == text)
     except ValueError:
         return False
 
@@ -207,8 +207,7 @@ def parse_time(cell: Any, unit: str | None) -> int | Decimal | None:
     """Parse a time into nanoseconds, keeping any fraction. Return None for an empty cell.
 
     Numbers are in `unit` (default: nanoseconds). ISO 8601 dates count from 1970, in UTC unless they have a
-    time
-    zone. Raises ValueError for anything else.
+    time zone. Raises ValueError for anything else.
     """
     if _is_short_integer(cell) and (nanoseconds := int(cell) * UNITS[unit or "ns"]) < _TIME_LIMIT_NS:
         return nanoseconds
@@ -308,7 +307,7 @@ def is_error(cell: Any) -> bool:
     if is_empty(cell):
         return False
     try:
-        return bool(parse_value(cell, _ALL_BOOLEANS))
+        return bool(parse_value(cell, ALL_BOOLEANS))
     except ValueError:
         return True
 

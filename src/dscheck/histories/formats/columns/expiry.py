@@ -1,7 +1,8 @@
 """Time-to-live columns: a key that has expired is not a lost write.
 
 No data type models expiry. So the operations that may have seen it count as unknown, and the history holds
-only if it also holds without any expiry (see `History.other_readings`).
+only if it also holds without any expiry (see `History.other_readings`). A value that is read after its
+time to live is a doubt.
 """
 
 from __future__ import annotations
@@ -14,11 +15,12 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.formats.columns.cells import UNITS, is_error, parse_time
 from dscheck.histories.formats.columns.dates import rewrite_durations
-from dscheck.histories.formats.columns.fields import Rows
+from dscheck.histories.formats.columns.fields import Rows, group_rows
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, History, OtherReadings
 from dscheck.histories.values import NIL
@@ -40,10 +42,18 @@ def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> Hi
         return history
     lifetimes = np.full(len(owners), NEVER)
     np.minimum.at(lifetimes, owners, table.fields["ttl"].parse(partial(_parse_lifetime, table), np.int64))
-    if not (suspect := _mark_suspects(history, lifetimes[rows])).any():
-        return history
     header = table.roles.header("ttl")
     remedy = f"if keys did not expire, use {format_option('columns', 'ttl=')}"
+    reason = f"a value was read after it may have expired, by column {header}"
+    late = _count_late_reads(history, lifetimes[rows])
+    unit = (
+        ""
+        if "ttl" in table.roles.units
+        else f"give the unit, as in {format_option('columns', f'ttl={header}:s')}; "
+    )
+    history = with_account(history, left_out=[Omission("expiry", late, reason, unit + remedy, True)])
+    if not (suspect := _mark_suspects(history, lifetimes[rows])).any():
+        return history
     reason = f"the key may have expired, by column {header}: counted as unknown"
     omission = count_omission(int(suspect.sum()), "result", reason, remedy=remedy, may_hide=True)
     readings = history.other_readings or OtherReadings((), (history,))
@@ -55,6 +65,22 @@ def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> Hi
         other_readings=replace(readings, omissions=(*readings.omissions, omission)),
     )
     return with_account(cautious, left_out=[omission])
+
+
+def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int:
+    """Count the reads of a value that began after each write of it may have expired."""
+    starts, ends = history.invoke_time, history.return_time
+    if starts is None or ends is None or history.micro is not None:
+        return 0
+    is_read = history.calls(*(name for name, one in meanings(history.functions).items() if one.is_lookup))
+    value = np.where(is_read, history.result, history.argument)
+    pairs, _ = group_rows(*(np.unique(codes, return_inverse=True)[1] for codes in (history.key, value)))
+    writes = ~is_read & (history.outcome != FAIL) & (value != NIL)
+    expires = (lifetimes != NEVER) & (ends != NEVER)
+    expiries = np.full(len(history), -NEVER)
+    np.maximum.at(expiries, pairs[writes], np.where(expires, ends + lifetimes, NEVER)[writes])
+    latest = expiries[pairs]
+    return int((is_read & (history.outcome == OK) & (latest != -NEVER) & (starts > latest)).sum())
 
 
 def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:

@@ -54,6 +54,9 @@ class Field:
             sample = (distinct[code] for code in range(0, len(distinct), len(distinct) // 200))
             if all(not word or _IDENTIFIER.fullmatch(word) for word in map(_to_word, sample)):
                 return self._frequent_words
+            return self.cells.recode(
+                lambda cell: cell.lower() if type(cell) is str and " " in cell else _to_word(cell)
+            )
         return self.cells.recode(_to_word)
 
     @cached_property

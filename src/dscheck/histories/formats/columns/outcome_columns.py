@@ -131,6 +131,17 @@ def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
     return statuses, [*guesses, *(Guess(*pair, "--outcomes") for pair in declared.items())]
 
 
+def mark_unstated(table: Table, statuses: Column, returned: Mask) -> Column:
+    """Doubt the calls that returned with neither a status nor a result, if others like them say ok."""
+    names = table.calls.names.codes
+    is_ok = statuses.map(lambda status: status is Status.OK, np.bool_)
+    rows = statuses.map(lambda status: status is None, np.bool_) & returned
+    if not rows.any() or not is_ok.any():
+        return statuses
+    rows &= np.isin(names, names[is_ok]) & ~_mark_successful_reads(table)
+    return combine(lambda status, is_unstated: Status.UNSTATED if is_unstated else status, statuses, rows)
+
+
 def _parse_outcome_column(table: Table, column: Field) -> dict[str, Status | None]:
     others = column.with_cells(column.words.recode(lambda word: "" if lookup_declared(word) else word))
     read = _make_status_parser(table, others, is_named="outcome" in table.named)
@@ -297,8 +308,10 @@ def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str,
 def _find_error_texts(words: set[str]) -> list[str]:
     """Return the messages that report an error. Those that differ only in digits are searched once."""
     shapes = "\0".join(words).translate(dict.fromkeys(b"0123456789")).split("\0")
-    has_errors = any(map(_ERROR_TEXT.search, set(shapes)))
-    return list(filter(_ERROR_TEXT.search, words)) if has_errors else []
+    if len(shapes) == len(words):
+        failures = set(filter(_ERROR_TEXT.search, set(shapes)))
+        words = {word for word, shape in zip(words, shapes, strict=True) if shape in failures}
+    return list(filter(_ERROR_TEXT.search, words))
 
 
 def _are_statuses(words: set[str]) -> bool:

@@ -117,7 +117,8 @@ class OutcomeResolver:
     def _resolve_status(self, case: Case, count: int) -> RowOutcome:
         status, other, timed_out, found_nothing = case.evidence
         if other and (
-            status in (None, Status.OK) or (status is Status.UNKNOWN and other.status in _SPECIFIC)
+            status in (None, Status.OK, Status.UNSTATED)
+            or (status is Status.UNKNOWN and other.status in _SPECIFIC)
         ):
             if self._is_unknown(f"column {other.header} may be the outcome", other.remedy, count):
                 return RowOutcome(INFO)
@@ -136,6 +137,11 @@ class OutcomeResolver:
             "write ok, fail or info as the outcome, and null for a read that found nothing, "
             f"or use {format_option('outcomes', 'STATUS=ok|fail|unknown|absent')}"
         )
+        if status is Status.UNSTATED:
+            reason = f"{name} has no status, but other rows say ok"
+            return RowOutcome(
+                INFO if self._is_unknown(reason, "write ok, fail or info in each row", count) else OK
+            )
         if status is Status.ACCEPTED:
             if function and function.needs_result:
                 return RowOutcome(OK)

@@ -13,7 +13,11 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns import missed_roles
 from dscheck.histories.formats.columns.fields import Field, check_rows, combine
 from dscheck.histories.formats.columns.locales import Rewriter
-from dscheck.histories.formats.columns.outcome_columns import parse_statuses, with_outcome_column
+from dscheck.histories.formats.columns.outcome_columns import (
+    mark_unstated,
+    parse_statuses,
+    with_outcome_column,
+)
 from dscheck.histories.formats.columns.questions import Questions
 from dscheck.histories.formats.columns.row_kinds import (
     CALLS,
@@ -29,6 +33,7 @@ from dscheck.histories.formats.columns.statuses import BINARY, Status, normalise
 from dscheck.histories.formats.columns.table import OPERATION_ROLES, Table
 from dscheck.histories.formats.columns.times import Times
 from dscheck.histories.formats.columns.values import ID_ROLES, VALUE_ROLES, check_mixed_types
+from dscheck.histories.history import NEVER
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary
 
@@ -87,6 +92,8 @@ def infer_schema(table: Table) -> Schema:
             parsed = Column.of(words.parse_distinct(parse_event)).take(words.cells.codes)
             statuses = combine(_merge_event, statuses, parsed)
     questions.raise_any()
+    if kind is RowKind.OPERATION:
+        statuses = mark_unstated(table, statuses, is_call if intervals is None else intervals[1] != NEVER)
     guesses = (*_iter_role_guesses(table), *time_guesses, *_iter_value_guesses(table), *status_guesses)
     return Schema(
         table, kind, unused, is_call, statuses, intervals, may_overlap or table.has("call"), guesses

@@ -21,6 +21,7 @@ class Status(Enum):
     PERHAPS_NOT_FOUND = "unknown (perhaps nothing found)"
     REJECTED = "unknown (perhaps failed)"
     ACCEPTED = "unknown (perhaps ok)"
+    UNSTATED = "unknown (other rows say ok)"
     NEGATIVE = "unknown (perhaps failed or nothing found)"
 
 

@@ -6,15 +6,18 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import compress
 from typing import Any, Final
 
 import numpy as np
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import (
+    ALL_BOOLEANS,
     AMBIGUOUS_NULLS,
     MISSING,
     NOT_AVAILABLE,
+    NULLS,
     detect_booleans,
     parse_identifier,
     parse_value,
@@ -27,6 +30,9 @@ VALUE_ROLES: Final = ("argument", "result", "value")
 ID_ROLES: Final = ("process", "transaction", "call")
 _NULL_SPELLINGS: Final = {*AMBIGUOUS_NULLS, *NOT_AVAILABLE, "-", "N/A"}
 _POSTGRES_BOOLEANS: Final = {"t": True, "f": False}
+_WORDS: Final = {*NULLS, *ALL_BOOLEANS}
+_NUMBER_OR_JSON: Final = re.compile(r'[-0-9][-+.e0-9]*|[\[{"].*', re.DOTALL)
+"""Any other cell that is none of the words is a string."""
 _MAX_OWN_CODE: Final = 2**59
 """An integer below this is its own code."""
 
@@ -61,13 +67,22 @@ class Syntax:
     def encode(self, column: Field, role: str, values: Values) -> Codes:
         """Return the code of each row's cell. Raises HistoryError for an invalid one."""
         read, code = self.make_parser(role), values.code
+        codes = np.zeros(len(column.cells.distinct), np.int64)
         if self.is_exact:
-            return column.parse(lambda cell: code(read(cell)), np.int64)
-        is_integer, integers = column.integers
-        codes = integers.copy()
-        is_large = (integers >= _MAX_OWN_CODE) | (integers <= -_MAX_OWN_CODE)
-        codes[is_large] = list(map(code, integers[is_large].tolist()))
-        codes[~is_integer] = column.parse_distinct(lambda cell: code(read(cell)), column.non_integers)
+            pending, cells = np.arange(len(codes)), list(column.cells.distinct)
+            is_text = [type(cell) is str for cell in cells]
+        else:
+            is_integer, integers = column.integers
+            is_large = (integers >= _MAX_OWN_CODE) | (integers <= -_MAX_OWN_CODE)
+            codes[:] = integers
+            codes[is_large] = list(map(code, integers[is_large].tolist()))
+            pending, cells = np.flatnonzero(~is_integer), column.non_integers
+            words, may_parse = {*_WORDS, *self.results}, _NUMBER_OR_JSON.fullmatch
+            is_text = [type(cell) is str and cell not in words and not may_parse(cell) for cell in cells]
+        mask = np.array(is_text, np.bool_)
+        codes[pending[mask]] = values.code_texts(list(compress(cells, is_text)))
+        others = list(compress(cells, (~mask).tolist()))
+        codes[pending[~mask]] = column.parse_distinct(lambda cell: code(read(cell)), others)
         return codes[column.cells.codes]
 
 
@@ -78,14 +93,14 @@ def infer_syntax(fields: Mapping[str, Field], functions: Functions, *, is_canoni
         is_canonical: whether dscheck wrote the table, so that 1.0 is never the integer 1.
     """
     columns = [fields[role] for role in VALUE_ROLES if role in fields]
-    texts = {_get_text(cell) for column in columns for cell in column.non_integers}
+    texts = {str(cell) for column in columns for cell in column.non_integers if type(cell) in (str, float)}
     try:
-        booleans = detect_booleans([texts])
+        booleans = detect_booleans([texts.intersection(ALL_BOOLEANS)])
     except ValueError as error:
         raise HistoryError(str(error), fix="or write strings in JSON quotes") from None
     floats = [text for text in texts if text.endswith(".0") and isinstance(parse_value(text), float)]
     results: dict[str, Any] = dict.fromkeys(texts & _NULL_SPELLINGS)
-    if texts & _POSTGRES_BOOLEANS.keys() and not is_canonical and not _reads_letters(fields, functions):
+    if texts.intersection(_POSTGRES_BOOLEANS) and not is_canonical and not _reads_letters(fields, functions):
         results |= _POSTGRES_BOOLEANS
     written = _collect_arguments(fields, functions) if floats or results else set()
     results = {word: meaning for word, meaning in results.items() if word not in written}
