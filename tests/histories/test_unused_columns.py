@@ -172,7 +172,7 @@ def test_a_flag_may_say_that_a_read_found_nothing(tmp_path: Path, rows: str) -> 
     assert "found nothing" in explain(result)
 
 
-@pytest.mark.parametrize("column", ["hit,,true,false", "c7,,true,false", "c7,p,p,q"])
+@pytest.mark.parametrize("column", ["hit,,true,false", "c7,,true,false", "c7,20,20,44"])
 def test_a_column_that_restates_a_miss_does_not_excuse_a_lost_write(tmp_path: Path, column: str) -> None:
     header, put, found, missed = column.split(",")
     rows = f"client,op,key,value,{header} a,put,x,5,{put} a,get,x,5,{found} b,get,x,,{missed}"
