@@ -73,7 +73,7 @@ _FLAGS: Final = _split(
     " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
 )
 _TEXTS: Final = _split("msg message text note comment description detail details event template")
-_FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by")
+_FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by enabled")
 """Words that say nothing on their own."""
 
 _LEVELS: Final = _split("trace debug info information notice warn warning")
@@ -94,15 +94,15 @@ def guess_topic(header: str, sample: Sample) -> Topic:
     if named & _PARAMETERS:
         return Topic.PARAMETER
     last = next((word for word in reversed(words) if word in named), "")
-    if sample.is_boolean and named & _FLAGS and last not in _PRESENCE - {"hit", "miss"}:
+    if sample.is_boolean and last in _FLAGS:
         return Topic.CONTEXT
     if last in _VERSIONS:
         is_release = named & _SOFTWARE or any("." in cell and ":" not in cell for cell in sample.cells)
         return Topic.CONTEXT if is_release else Topic.VERSION
     if last in _SCOPES:
         return Topic.SCOPE
-    if last in _PRESENCE and "cache" not in named:
-        return Topic.PRESENCE
+    if last in _PRESENCE:
+        return Topic.CONTEXT if "cache" in named else Topic.PRESENCE
     return _guess_description(set(words), last, sample)
 
 
