@@ -10,12 +10,12 @@ from typing import Any
 
 import numpy as np
 import pytest
-from histories import service_logs as logs
 
 from dscheck import Op, Verdict, mapping, read, verify
 from dscheck.consistency.verification import Verification
 from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import with_unused_columns
+from histories import service_logs as logs
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 SIZES = (4, 5, 6, 8, 10, 30, 200)

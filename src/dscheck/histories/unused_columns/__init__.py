@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
@@ -133,7 +134,7 @@ def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) 
     omissions, suspects = [], list(history.suspects)
     readings = history.other_readings or OtherReadings((), ())
     aligned = [history, *(other for other in readings.histories if np.array_equal(other.line, history.line))]
-    advise = _advise_mapping if noun == "field" else partial(_advise_table, history, _list_times(ties))
+    advise = _advise_mapping if noun == "field" else partial(_advise_table, history, _choose_interval(ties))
     for header, found in ties.items():
         name = f"{noun} {shorten_input(header)}"
         for tie in found:
@@ -162,24 +163,32 @@ def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iter
         yield Suspect(cause, remedy, keys, partial(tie.excused_by, history))
 
 
-def _list_times(ties: Mapping[str, Sequence[Tie]]) -> list[str]:
-    """Return the columns that may be times, from the earliest to the latest."""
-    times = {header: tie.example for header, found in ties.items() for tie in found if tie.role == "invoked"}
-    return sorted(times, key=lambda header: (isinstance(times[header], str), times[header]))
+def _choose_interval(ties: Mapping[str, Sequence[Tie]]) -> tuple[str, ...]:
+    """Return the columns that are most likely the start and the end: two dates, or the closest numbers."""
+    examples = {header: tie.example for header in ties for tie in ties[header] if tie.role == "invoked"}
+    times = [(cell, header) for header, cell in examples.items()]
+    if len(dates := sorted((cell, header) for cell, header in times if isinstance(cell, str))) > 1:
+        return dates[0][1], dates[1][1]
+    numbers = sorted((cell, header) for cell, header in times if not isinstance(cell, str))
+    pairs = [
+        ((end - start) / (abs(end) or 1), one, other) for (start, one), (end, other) in pairwise(numbers)
+    ]
+    return min(pairs)[1:] if pairs else ()
 
 
 def _advise_mapping(header: str, tie: Tie) -> str:
     return f"read it in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
 
 
-def _advise_table(history: History, times: Sequence[str], header: str, tie: Tie) -> str:
+def _advise_table(history: History, interval: Sequence[str], header: str, tie: Tie) -> str:
     """Return how to use the column, and how to declare it harmless."""
-    ignored = ",".join(times) if tie.role == "invoked" else header
-    if tie.role == "invoked" and len(times) == 2:
-        use = f"use {format_option('columns', f'invoked={times[0]},returned={times[1]}')}"
+    ignored = ",".join(interval) if header in interval else header
+    if tie.role == "invoked" and interval:
+        use = f"use {format_option('columns', f'invoked={interval[0]},returned={interval[1]}')}"
     elif tie.role == "invoked":
-        option = format_option("columns", f"invoked={header}")
-        use = f"name two of the roles invoked, returned and duration, as in {option}"
+        use = (
+            f"give {format_option('columns')} the columns of two of the roles invoked, returned and duration"
+        )
     elif tie.statuses:
         use = f"use {format_option('columns', f'outcome={header}')} {format_option('outcomes', tie.statuses)}"
     elif tie.role == "result" or (tie.role == "key" and not history.has_keys):

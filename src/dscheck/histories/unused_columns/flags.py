@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from dscheck.histories.history import OK
 from dscheck.histories.not_found import is_not_found_error
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.sample import (
@@ -45,9 +46,10 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
     flagged = [row for row in sample.rows if row.cell in failures and row.call.function in functions]
     if not flagged or any(row.cell in failures and row.call.function in functions for row in witnesses):
         return
-    if topic is Topic.PRESENCE and all(row.call.is_read for row in flagged):
-        return
     rows = sample.mark(failures) & sample.history.calls(*functions)
+    restates_outcome = bool((rows & (sample.history.outcome != OK)).any())
+    if (topic is Topic.PRESENCE or restates_outcome) and all(row.call.is_negative for row in flagged):
+        return
     # if the history passes although this many operations would have failed, the flag means something else
     is_common = not witnesses and len(flagged) >= max(_MANY_FAILURES, len(sample.rows) // 5)
     yield Tie(
@@ -117,7 +119,8 @@ def find_misses(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if len(collect_cells(reads)) > 2 or topic.is_descriptive:
         return
     witnesses = collect_cells(select_successful_reads(sample))
-    is_about_reads = len(collect_cells(sample.writes)) <= 1
+    on_writes = collect_cells(sample.writes) - {""}
+    is_about_reads = len(on_writes) <= 1 if topic is Topic.PRESENCE else not on_writes
     for group in group_rows(reads, lambda row: row.cell):
         cell, results = group[0].cell, {row.call.value for row in group} - {""}
         has_placeholders = cell not in witnesses and (len(sample.cells) > 1 or is_default(cell))

@@ -53,9 +53,10 @@ _TIMES: Final = _split(
 )
 _UNITS: Final = _split("ms us ns s sec sent received")
 _MEASURES: Final = _split(
-    "bytes byte size sz length len kb cpu mem memory retry retries attempt attempts tries"
+    "bytes nbytes byte size sz length len kb cpu mem memory retry retries attempt attempts tries"
+    " redirects hops depth inflight"
 )
-_LATENCIES: Final = _split("latency lat duration dur elapsed took rtt wait connect")
+_LATENCIES: Final = _split("latency lat duration dur elapsed took rtt ttfb wait pause connect")
 _PLACES: Final = _split(
     "host hostname node server pod container instance machine replica peer upstream backend leader"
     " coordinator region zone az dc datacenter rack ip addr address port remote served"
@@ -66,11 +67,12 @@ _CONTEXTS: Final = _split(
     " class source src component service svc app application env environment build sdk api driver library"
     " cluster shard session user trace traceid traceparent span spanid request req rid correlation uuid"
     " agent ua useragent http method verb url uri path route endpoint protocol proto scheme transport"
-    " encoding codec referer"
+    " encoding codec referer cipher browser os country facility"
 )
 _FLAGS: Final = _split(
     "sampled sample sampling traced tls ssl https secure encrypted compressed gzip debug canary cache cached"
     " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
+    " alive resumed pipelined verbose warmup http ipv"
 )
 _TEXTS: Final = _split("msg message text note comment description detail details event template")
 _FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by enabled")
@@ -99,6 +101,8 @@ def guess_topic(header: str, sample: Sample) -> Topic:
     if last in _VERSIONS:
         is_release = named & _SOFTWARE or any("." in cell and ":" not in cell for cell in sample.cells)
         return Topic.CONTEXT if is_release else Topic.VERSION
+    if last in _SCOPES and len(words) > 1 and words[-1] in _UNITS and sample.numbers:
+        return Topic.MEASURE  # db_ms
     if last in _SCOPES:
         return Topic.SCOPE
     if last in _PRESENCE:

@@ -24,7 +24,8 @@ from dscheck.histories.unused_columns.versions import is_revision
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 
-_QUERY_PARAMETER: Final = re.compile(r"[?&]([a-z][\w-]*)")
+_QUERY_PARAMETER: Final = re.compile(r"[?&]([a-z][\w-]*)(?:=([^&\s]*))?")
+_SEVERAL: Final = 5
 _UNLIKELY: Final = 0.2
 _VARIED: Final = 3
 """With fewer distinct numbers, a count of retries could fit as the amount by coincidence."""
@@ -83,9 +84,9 @@ def find_parameter(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 def find_options_in_text(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a URL or a command that restates the operation, and adds options to writes: `SET k v NX`."""
-    usual = {name for row in sample.reads for name in _QUERY_PARAMETER.findall(row.cell)}
+    usual = {name for row in sample.reads for name in _list_query_parameters(row)}
     for rows in group_by_case(row for row in sample.writes if row.cell):
-        has_options = any(set(_QUERY_PARAMETER.findall(row.cell)) - usual for row in rows)
+        has_options = any(_list_query_parameters(row) - usual for row in rows)
         if not topic.is_descriptive and all(row.call.key in row.cell.split()[1:] for row in rows):
             has_options |= len({tuple(filter(str.isalpha, extract_template(row))) for row in rows}) > 1
         if has_options:
@@ -126,12 +127,19 @@ def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> b
     if all(row.call.meaning and row.call.meaning.is_read_only for row in rows):
         # a word, such as the replica that answered, neither restricts nor changes the result of a read
         has_digits = any(character.isdigit() for cell in sample.cells for character in cell)
+        writes_lack_it = len(sample.writes) >= _SEVERAL or collect_cells(sample.writes) == {""}
         by_length = group_rows(rows, lambda row: len(row.call.value))
         is_size = len(by_length) < len(rows) and all(len(collect_cells(same)) == 1 for same in by_length)
-        return has_digits and not is_size and not sample.is_boolean and bool(sample.writes)
+        return has_digits and not is_size and not sample.is_boolean and writes_lack_it
     if any(row.call.function not in functions for row in sample.rows):
         return True
     return len(functions) == 1 and len(sample.filled) < len(sample.rows)
+
+
+def _list_query_parameters(row: Row) -> set[str]:
+    """Return the names of a URL's parameters, except those that carry the operation's key or value."""
+    own = {row.call.key, row.call.value} - {""}
+    return {name for name, value in _QUERY_PARAMETER.findall(row.cell) if value not in own}
 
 
 def _lacks_amount(row: Row) -> bool:
