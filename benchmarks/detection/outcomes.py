@@ -49,7 +49,8 @@ class Trial:
         return classify(self.reply.code, buggy=self.buggy)
 
     def describe(self) -> str:
-        first_line = self.reply.output.strip().partition("\n")[0]
+        lines = self.reply.output.strip().splitlines()
+        first_line = next((line for line in lines if not line.startswith("warning: ")), "")
         return f"{self.outcome.value}: dscheck {shlex.join(self.reply.arguments)}\n    {first_line}"
 
 
