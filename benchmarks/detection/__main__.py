@@ -10,11 +10,12 @@ import sys
 import tempfile
 from contextlib import ExitStack
 from fnmatch import fnmatch
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from benchmarks.detection.command_line import CommandLine
-from benchmarks.detection.outcomes import Report
+from benchmarks.detection.outcomes import Report, Trial
 from benchmarks.detection.verify import section as verify
 from benchmarks.process import BenchmarkError
 
@@ -62,15 +63,15 @@ def _measure(section: str, names: list[str], args: argparse.Namespace) -> Report
         folder.mkdir(parents=True, exist_ok=True)
         dscheck = stack.enter_context(CommandLine(args.python))
         baseline = stack.enter_context(CommandLine(args.baseline)) if args.baseline else None
-        return SECTIONS[section].measure(names, folder, dscheck, baseline, seed=args.seed, quick=args.quick)
+        on_trial = partial(_list_trial, which=args.list)
+        return SECTIONS[section].measure(
+            names, folder, dscheck, baseline, seed=args.seed, quick=args.quick, on_trial=on_trial
+        )
 
 
-def _list_trials(report: Report, which: str) -> None:
-    for trial in report.trials:
-        if trial.outcome.is_wrong or (which == "all" and not trial.outcome.is_right):
-            print(trial.describe())
-    for trial in report.regressions:
-        print(f"holds on the baseline, but now {trial.describe()}")
+def _list_trial(trial: Trial, which: str | None) -> None:
+    if (which == "wrong" and trial.outcome.is_wrong) or (which == "all" and not trial.outcome.is_right):
+        print(trial.describe(), flush=True)
 
 
 def main() -> None:
@@ -84,8 +85,8 @@ def main() -> None:
             report = _measure(section, names, args)
         except (BenchmarkError, OSError) as error:
             sys.exit(str(error))
-        if args.list:
-            _list_trials(report, args.list)
+        for trial in report.regressions if args.list else ():
+            print(f"holds on the baseline, but now {trial.describe()}")
         print(report.markdown)
         is_wrong |= any(trial.outcome.is_wrong for trial in report.trials)
     sys.exit(1 if is_wrong else 0)

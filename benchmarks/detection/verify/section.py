@@ -71,9 +71,9 @@ def run_case(case: Case, dscheck: CommandLine, *, mappings: bool, options: Seque
     return {way: Trial(case.buggy, reply) for way, reply in replies.items()}
 
 
-def _run_cases(cases: Sequence[Case], dscheck: CommandLine) -> list[Trials]:
+def _run_cases(cases: Sequence[Case], dscheck: CommandLine) -> Iterator[Trials]:
     mappings = "--draft-mapping" in dscheck.run("verify", "--help").output
-    return [run_case(case, dscheck, mappings=mappings, options=TIME_LIMIT) for case in cases]
+    return (run_case(case, dscheck, mappings=mappings, options=TIME_LIMIT) for case in cases)
 
 
 def is_right_unaided(trials: Trials) -> bool:
@@ -128,13 +128,18 @@ def measure(
     *,
     seed: int,
     quick: bool,
+    on_trial: Callable[[Trial], None],
 ) -> Report:
     cases = [case for name in names for case in write_cases(SHAPES[name], folder, seed, quick=quick)]
-    results = _run_cases(cases, dscheck)
+    results = []
+    for trials in _run_cases(cases, dscheck):
+        results.append(trials)
+        for trial in trials.values():
+            on_trial(trial)
     versions, regressions, remarks = {"": results}, [], []
     if baseline:
         version = baseline.run("--version").output.split()[-1]
-        before = _run_cases(cases, baseline)
+        before = list(_run_cases(cases, baseline))
         versions = {f"{version}, ": before} | versions
         regressions = _find_regressions(cases, before, results)
         remarks = [
