@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import pickle
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pytest
 
+from command import dscheck
 from dscheck import Verdict, read, verify
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.fields import Field, group_rows
@@ -42,6 +44,20 @@ def test_all_questions_come_at_once_and_their_advice_works(tmp_path: Path) -> No
     assert all(text in str(error.value) for text in expected)
     result = verify(path, columns="returned=time,duration=took:s,key=path", outcomes="fine=ok,good=ok")
     assert result.verdict is VIOLATED
+
+
+def test_questions_have_a_line_each_and_name_their_file(tmp_path: Path) -> None:
+    for name, status in (("ann", "fine"), ("bob", '"very\ngood"')):
+        (tmp_path / f"{name}.csv").write_text(f"client,op,value,t0,t1,status\n{name},write,1,1,2,{status}\n")
+    run = dscheck("verify", tmp_path, "--columns", "invoked=t0:ms,returned=t1:ms")
+    starts = [line.partition(": status")[0] for line in run.output.splitlines()[1:3]]
+    assert (run.exit_code, starts[0], starts[1][:17]) == (4, "  - ann.csv, line 2", "  - bob.csv, line")
+    assert "very\ngood" not in run.output
+
+
+def test_questions_can_be_sent_to_another_process() -> None:
+    error = OpenQuestions([HistoryError("one", line=1), HistoryError("two", fix="this")]).with_file("run")
+    assert str(pickle.loads(pickle.dumps(error))) == "run: 2 open questions:\n  - line 1: one\n  - two; this"
 
 
 @pytest.mark.parametrize(("header", "end"), [("t1", 2_999_999), ("t1:ms", 2)])

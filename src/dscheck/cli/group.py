@@ -157,7 +157,7 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
         )
         ctx.exit(error.exit_code)
     except DscheckError as error:
-        show([Line("bad", _redact(ctx, str(error)))], err=True)
+        show([Line("bad", _redact(ctx, line)) for line in error.format_lines()], err=True)
         ctx.exit(Verdict.INVALID.exit_code)
     except (KeyboardInterrupt, click.Abort):
         show([Line("plain", "interrupted")], err=True)

@@ -11,6 +11,10 @@ from contextvars import ContextVar
 class DscheckError(Exception):
     """Base class of the errors that dscheck raises on purpose: the input is invalid, not the checker."""
 
+    def format_lines(self) -> list[str]:
+        """Return the lines of the message. A line break within one comes from the input."""
+        return [str(self)]
+
 
 _raised: ContextVar[list[BaseException] | None] = ContextVar("raised by dscheck", default=None)
 """The exceptions that the notation has raised in the model method that is running."""

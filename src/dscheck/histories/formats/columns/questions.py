@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from typing import Any
 
 from dscheck.histories.errors import HistoryError, WrongOption
 
@@ -16,12 +17,21 @@ class OpenQuestions(HistoryError):  # noqa: N818 - it names what the user must s
         super().__init__(first.problem, file=first.file, line=first.line, fix=first.fix)
         self.questions = tuple(questions)
         """Each has a `problem`, and may have a `fix` and a `line`."""
+        self.advice = ""
+        """Another way to settle them all."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.questions,), vars(self)
 
     def __str__(self) -> str:
-        if len(self.questions) == 1:
-            return super().__str__()
-        heading = HistoryError(f"{len(self.questions)} open questions:", file=self.file)
-        return "\n".join([str(heading), *(f"  - {question}" for question in self.questions)])
+        return "\n".join(self.format_lines())
+
+    def format_lines(self) -> list[str]:
+        lines = [super().__str__()]
+        if len(self.questions) > 1:
+            heading = HistoryError(f"{len(self.questions)} open questions:", file=self.file)
+            lines = [str(heading), *(f"  - {question}" for question in self.questions)]
+        return [*lines, self.advice] if self.advice else lines
 
 
 class Questions:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.mapping import assign_roles, parse_mapping
+from dscheck.histories.formats.columns.mapping import assign_roles, parse_mapping, strip_units
+from dscheck.histories.formats.columns.questions import OpenQuestions
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.columns.tables import read_table
 from dscheck.histories.history import History
@@ -24,8 +26,14 @@ def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, st
     if len(parts) == 1:
         return _build_history(parts[0], parts[0].report.path, format, mapping)
     paths = [part.report.path for part in parts]
-    with unpack_errors(paths):
-        rows, mapping = concatenate(parts, mapping)
+    names = strip_units(mapping, [header for part in parts for header in part.headers])
+    with unpack_errors(paths), _locate_questions(paths):
+        rows, merged = concatenate(parts, names)
+        mapping = merged | {
+            role: merged[role] + mapping[role].removeprefix(name)
+            for role, name in names.items()
+            if role in merged
+        }
         history = _build_history(rows, find_common_folder(paths), format, mapping)
         validate(history)
         roles = assign_roles(rows.headers, mapping).columns
@@ -33,6 +41,19 @@ def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, st
             problem = "the files have no times, so the order of their events is unknown"
             raise HistoryError(problem, fix="record a time in each row")
     return unpack_lines(history, paths)
+
+
+@contextmanager
+def _locate_questions(paths: Sequence[Path]) -> Iterator[None]:
+    """Give each open question about a row the name of its file, and its line there."""
+    try:
+        yield
+    except OpenQuestions as error:
+        for question in error.questions:
+            with suppress(HistoryError), unpack_errors(paths):
+                raise question  # noqa: B904 - it is only passed through `unpack_errors`
+            question.file = None if question.line is None else Path(str(question.file)).name
+        raise
 
 
 def _build_history(rows: Rows, path: Path, format: str, mapping: Mapping[str, str]) -> History:
