@@ -80,3 +80,20 @@ def test_rejects_calls_that_lack_a_result_or_name_an_object(
 ) -> None:
     with pytest.raises(DscheckError, match=f"{name} does not record what it returned"):
         verify(build_sequential(*operations), model=model)
+
+
+@pytest.mark.parametrize(
+    ("datatype", "operations"),
+    [
+        ("register", [("w", 1, None), ("r", None, 1)]),
+        ("register", [("write", 1, None), ("get", None, 1)]),
+        ("kv", [("set", 1, None), ("get", None, 1)]),
+        ("kv", [("write", 1, None), ("read", None, 1), ("delete", None, None), ("read", None, None)]),
+        ("set", [("write", 1, None), ("read", None, (1,)), ("delete", 1, None), ("read", None, ())]),
+        ("set", [("w", 1, None), ("w", 2, None), ("r", None, (1, 2))]),
+        ("append-list", [("append", 1, None), ("r", None, (1,))]),
+    ],
+)
+def test_synonyms_of_read_and_write_need_no_model(datatype: str, operations: list[Any]) -> None:
+    result = verify(build_sequential(*operations))
+    assert (result.datatype, result.verdict) == (datatype, Verdict.HOLDS)

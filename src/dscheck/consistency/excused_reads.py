@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.consistency.isolation.transactions import LIST_KINDS, require_micro_operations
+from dscheck.consistency.sessions.accesses import READS
 from dscheck.histories.history import (
     ADD,
     APPEND,
@@ -62,7 +63,7 @@ def drop_excused_reads(history: History, blank: Rows, unknown: Rows) -> History:
     return replace(
         history,
         micro=replace(micro, value=value).select(~dropped),
-        outcome=np.where(stepless & history.calls("read", "get", "r"), np.uint8(FAIL), history.outcome),
+        outcome=np.where(stepless & history.calls(*READS), np.uint8(FAIL), history.outcome),
     )
 
 

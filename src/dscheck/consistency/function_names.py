@@ -58,9 +58,7 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
         for datatype, mapping in mappings.items()
         if all(simplify_name(name) == simplify_name(own) for name, own in mapping.items())
     }
-    mappings = literal or mappings
-    if {"kv", "cas-register"} <= mappings.keys():  # they give these functions the same meaning
-        del mappings["kv" if "cas" in mappings["kv"].values() else "cas-register"]
+    mappings = _drop_unlikely(history, literal or mappings)
     distinct = {frozenset(mapping.items()): name for name, mapping in reversed(mappings.items())}
     if len(distinct) > 1:
         raise DscheckError(
@@ -68,6 +66,31 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
             f"{' or a '.join(sorted(distinct.values()))}: name it with {format_option('model')}"
         )
     return dict[str, str](*distinct)
+
+
+def _drop_unlikely(history: History, mappings: dict[str, dict[str, str]]) -> dict[str, dict[str, str]]:
+    """Choose among the types that share synonyms of reading and writing, without asking the user."""
+    unlikely = set()
+    if "cas-register" in mappings:
+        unlikely.add("set")  # `_are_writes_adds` looks at the values later
+        if "kv" in mappings:  # both give these functions the same meaning
+            kv, register = (
+                sum(old.lower() != new for old, new in mappings[one].items())
+                for one in ("kv", "cas-register")
+            )
+            unlikely.add("cas-register" if kv < register and "cas" not in mappings["kv"].values() else "kv")
+    elif "append-list" in mappings:
+        unlikely.add("kv")
+    elif {"kv", "set"} <= mappings.keys():
+        unlikely.add("kv" if _has_elements(history, mappings["set"]) else "set")
+    return {datatype: mapping for datatype, mapping in mappings.items() if datatype not in unlikely}
+
+
+def _has_elements(history: History, mapping: Mapping[str, str]) -> bool:
+    """Whether, under a set's names, every update has an element and every read returns a collection."""
+    reads = history.calls(*(name for name, own in mapping.items() if own == "read"))
+    results = history.result[reads & (history.result != NIL)]
+    return bool((history.argument[~reads] != NIL).all() and ((results >= COMPOUND) & (results < ATOM)).all())
 
 
 def _match_undeclared(used: Collection[str], specification: Specification) -> dict[str, str]:

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from dscheck.common.formatting import plural, shorten
 from dscheck.histories.history import History, Operation
+from dscheck.specifications.meanings import list_names
 
 _CONTEXT_CHARS: Final = 8
 """The context shown on either side of a relevant span."""
@@ -20,8 +21,8 @@ _COMMON_WORD_COUNT: Final = 5
 _CHUNK: Final = re.compile(r"\S{1,40}\s*")
 """A word, or a part of a very long one."""
 _MAX_NAME_CHARS: Final = 40
-_VOID_FUNCTIONS: Final = ("acquire", "release", "inc", "dec")
-"""Functions that take no argument and usually return no result."""
+_VOID_FUNCTIONS: Final = list_names(lambda one: not (one.needs_argument or one.needs_result), synonyms=False)
+"""Functions that need neither an argument nor a result."""
 _BINARY_FORMATS: Final = ("dbcop", "cobra")
 """Formats that have records instead of lines."""
 

@@ -22,9 +22,8 @@ from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.history import FAIL, NEVER, OK, History, OtherReadings
 from dscheck.histories.values import Codes
 from dscheck.histories.watched_calls import WatchedCall, with_watched
-from dscheck.specifications.meanings import list_names, may_mean, select_names
+from dscheck.specifications.meanings import may_mean, select_names
 
-READS: Final = list_names(lambda function: function.may_find_nothing and function.value_is_result)
 ERROR: Final = "not-found"
 """The error text that format writers use for such a read."""
 RAISED: Final = "watch: "

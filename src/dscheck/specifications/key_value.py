@@ -37,8 +37,8 @@ class KeyValue(Specification):
 
     name = "kv"
     declarations = (
-        reader("get", "lookup", "find"),
-        writer("put", "set", blind=True),
+        reader("get", "read", "r", "load", "lookup", "find"),
+        writer("put", "set", "write", "w", "store", blind=True),
         writer("append", argument=ArgumentKind.TEXT),
         Function(
             "delete",

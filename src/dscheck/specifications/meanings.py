@@ -10,7 +10,8 @@ from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, ca
 from dscheck.specifications.functions import Effect, Function, simplify_name
 from dscheck.specifications.specification import Specification, find_declaring_class
 
-_TYPES: Final = tuple(dict.fromkeys((*DETECTION_ORDER, *SPECIFICATIONS)))
+_TYPES: Final = tuple(dict.fromkeys(("cas-register", "kv", *DETECTION_ORDER, *SPECIFICATIONS)))
+"""The likeliest first."""
 
 
 def declared_functions(model: str | Specification) -> Mapping[str, Function]:

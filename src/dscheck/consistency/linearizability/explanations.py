@@ -24,12 +24,17 @@ from dscheck.consistency.operation_formatting import (
 from dscheck.histories.history import FAIL, NEVER, OK, History, Operation
 from dscheck.histories.values import ATOM, COMPOUND
 from dscheck.specifications.equality import same, typed_key
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.meanings import list_names
 
 _MAX_LISTED_STATES = 4
 _MAX_STATE_CHARS: Final = 100
 _MAX_WRITERS: Final = 3
 """The number of writers of one value that a witness shows."""
-_REGISTER_FUNCTIONS = frozenset({"read", "write", "cas", "get", "put"})
+_REGISTER_WRITES: Final = list_names(
+    lambda one: one.overwrites or one.argument is ArgumentKind.OLD_AND_NEW, synonyms=False
+)
+_REGISTER_FUNCTIONS = list_names(lambda one: one.is_lookup, synonyms=False) | _REGISTER_WRITES
 """The functions that leave a register holding only a written value."""
 REGISTERS: Final = ("register", "cas-register", "kv")
 """The data types whose reads return written values."""
@@ -129,7 +134,7 @@ def _find_writes_between(history: History, row: int, begin: int) -> list[int]:
     """Return the successful writes of the row's key that lie wholly between `begin` and the row, latest
     first.
     """
-    may_write = [writer for writer, name in enumerate(history.functions) if name in ("write", "put", "cas")]
+    may_write = [writer for writer, name in enumerate(history.functions) if name in _REGISTER_WRITES]
     mask = (history.outcome == OK) & (history.key == history.key[row]) & (history.invoked > begin)
     mask &= (history.returned < history.invoked[row]) & np.isin(history.function, may_write)
     rows = np.flatnonzero(mask)

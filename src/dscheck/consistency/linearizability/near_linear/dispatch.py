@@ -134,6 +134,8 @@ def is_empty_string_absent(history: History) -> bool:
     is_get = history.function == history.functions.index("get")
     if not (is_get & (history.result == empty)).any():
         return True
+    if "cas" in history.functions:  # it may store "" too
+        return False
     return history.hints.get("initial") is None and not (~is_get & (history.argument == empty)).any()
 
 

@@ -111,8 +111,9 @@ CAS_REGISTER = DatatypeRules(
 
 KEY_VALUE = DatatypeRules(
     engine_name="register",
-    roles={"get": OBSERVES, "put": PUTS},
+    roles={"get": OBSERVES, "put": PUTS, "cas": SWAPS},
     rules=_RULES,
     obstacles=_OBSTACLES,
+    has_boolean_results=True,
 )
-"""Gets and puts. Keys with other functions, such as append, are left to the general search."""
+"""Gets, puts and compare-and-sets. Keys with appends or deletes are left to the general search."""

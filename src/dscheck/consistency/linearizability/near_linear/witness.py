@@ -24,6 +24,7 @@ from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.consistency.linearizability.witness import format_states
 from dscheck.histories.history import FAIL, INFO, OK, History, select_rows
 from dscheck.histories.values import ATOM, COMPOUND, NIL
+from dscheck.specifications.meanings import PUTS_AND_TAKES, list_names
 
 _Rows = npt.NDArray[np.int64]
 _MAX_CANDIDATES: Final = 300
@@ -32,7 +33,9 @@ _MINIMISE_SECONDS: Final = 0.2
 _MAX_PREFIX_OPERATIONS: Final = 5_000
 """With more operations on the key than this, the longest linearizable prefix is not computed."""
 _PREFIX_SECONDS: Final = 0.1
-_PUTS: Final = ("write", "put", "enqueue", "push", "insert")
+_PUTS: Final = list_names(lambda one: one.overwrites, synonyms=False) | {
+    put for put, _ in PUTS_AND_TAKES.values()
+}
 _UNIQUE_VALUE_TYPES: Final = (
     *explanations.REGISTERS,
     *("queue", "unordered-queue", "stack", "priority-queue"),
