@@ -6,8 +6,10 @@ guess until the user has seen it: each one that is in doubt is a comment in the 
 
 # sample     the fields of the first records
 # guesses    what has been guessed so far, and the open questions
-# calls      the function, the pairing of events, and the outcome
-# times      the times, their units, and the process
+# calls      the function, and the pairing of events
+# outcomes   the outcome and the error
+# series     parses the fields that may be times or durations
+# intervals  the times, their units, and the process
 # values     the arguments, the results and the key
 # writing    the source code of the mapping
 # drafting   makes the guesses, writes the mapping, and tries it

@@ -1,24 +1,36 @@
-"""Guess which records are operations, their functions, how events pair up, and the outcomes."""
+"""Guess which records are operations, their functions, and how events pair up."""
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
 from typing import Any, Final
 
 from dscheck.histories.formats.columns.row_kinds import CALLS, RETURNS
-from dscheck.histories.formats.columns.statuses import BINARY, Status, lookup_status, normalise_word
+from dscheck.histories.formats.columns.statuses import lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses
-from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.mappings.fields import parse_value
-from dscheck.specifications.meanings import meanings, possible_meanings
+from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.functions import Effect
+from dscheck.specifications.meanings import declared_functions, match_functions, meanings, possible_meanings
 
-_MAX_WORDS: Final = 40
-"""A field with more distinct texts holds no functions, events or outcomes."""
 _TRANSACTION_MARKERS: Final = ("begin", "commit", "abort", "rollback")
 _WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
-_PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
+_COMMANDS: Final = dict(
+    pair.split("=")
+    for pair in [
+        "sadd=add",
+        "srem=remove",
+        "sismember=contains",
+        "smembers=members",
+        "select=read",
+        "update=write",
+        "replace=write",
+        "recv=receive",
+    ]
+)
+"""The functions that some commands of Redis and SQL, and some other verbs, stand for."""
 
 
 def guess_calls(guesses: Guesses) -> None:
@@ -48,31 +60,35 @@ def _score_steps(field: Field) -> bool:
 
 def _is_step(step: Any) -> bool:
     parts = list(step.values()) if isinstance(step, dict) else step if isinstance(step, list | tuple) else []
-    return len(parts) in (2, 3) and any(_find_function(str(part)) for part in parts)
+    return (
+        len(parts) in (2, 3)
+        and isinstance(parts[0], str)
+        and any(possible_meanings(str(part)) for part in parts[:2])
+    )
 
 
 def _find_function(text: str) -> str:
     """Return the function that a text names, as in `get`, `kv.Get` or `GetItem`; "" if it names none."""
     words = [word.lower() for word in _WORD.findall(text[-80:])]
     spans = [(start, start + size) for size in (3, 2, 1) for start in reversed(range(len(words) - size + 1))]
-    names = ("_".join(words[start:end]) for start, end in spans)
+    names = (_COMMANDS.get(name := "_".join(words[start:end]), name) for start, end in spans)
     known = [name for name in names if possible_meanings(name) or name in _TRANSACTION_MARKERS]
     return next((name for name in known if len(name) > 1 or len(text) == 1), "")
 
 
 def _score_function(field: Field) -> tuple[float, ...]:
-    """Prefer the field with the most distinct functions of one data type, and then the plainest."""
+    """Prefer the field with the most distinct functions, and then the one that is filled most often."""
     counts = Counter(filter(None, field.texts))
-    if not counts or len(counts) > _MAX_WORDS:
+    if not counts or len(counts) > MAX_WORDS or field.role in ("key", "value", "error", "process"):
         return ()
     names = {text: name for text in counts if (name := _find_function(text))}
-    share = sum(counts[text] for text in names) / counts.total()
+    known, distinct = sum(counts[text] for text in names), len(set(names.values()))
     is_named = field.role == "function"
-    if share < 0.5:
-        return (0, is_named) if is_named else ()
-    distinct = len(set(names.values()))
-    has_operands = any(re.search(r"\d", text) for text in names) or len(names) > 3 * distinct
-    return min(distinct, 8) - has_operands / 2, round(share, 1), is_named, -max(map(len, names))
+    has_operands = len(names) > 3 * distinct or any(re.search(r"\w\(|\d", text) for text in names)
+    if has_operands or not (is_named or 2 * known >= counts.total()):
+        return ()
+    unknown = min(len(counts) - len(names), 2) / 2 if is_named else 0
+    return min(distinct, 8) + unknown, round(known / len(field.texts), 1), is_named, -max(map(len, counts))
 
 
 def _name_functions(guesses: Guesses, field: Field) -> None:
@@ -86,8 +102,22 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
         if text not in names and all(one.share_filled(rows) == 1 for one in usual):
             names[text] = text
             guesses.questions.append(f"Which function is {text[:60]!r}? Name it in FUNCTIONS.")
+    if renamed := _fit_to_store(set(names.values())):
+        names = {text: renamed[name] for text, name in names.items()}
+        guesses.questions.append("Are the FUNCTIONS those of a key-value store?")
     guesses.function_names = names
     guesses.meanings = meanings(names.values())
+
+
+def _fit_to_store(names: set[str]) -> dict[str, str]:
+    """Rename functions such as `get` and `insert`, which no one data type has, to those of a store."""
+    if any(len(match_functions(names, datatype)) == len(names) for datatype in SPECIFICATIONS):
+        return {}
+    store = {one.effect: one.name for one in reversed(declared_functions("kv").values())}
+    renamed = {name: store.get(one.effect, name) for name in names for one in possible_meanings(name)[:1]}
+    return (
+        renamed if len(set(renamed.values())) == len(names) and store[Effect.READ] in renamed.values() else {}
+    )
 
 
 def _guess_events(guesses: Guesses) -> None:
@@ -96,13 +126,14 @@ def _guess_events(guesses: Guesses) -> None:
     scored = [(score, -len(one.path), one) for one in candidates if (score := _score_event(one, guesses))]
     if not scored:
         return
-    event = guesses.roles["event"] = max(scored, key=lambda entry: entry[:2])[2]
+    event = max(scored, key=lambda entry: entry[:2])[2]
     guesses.call_words, guesses.return_words = _split_event_words(event, guesses)
-    guesses.calls = guesses.returns = [row for row in guesses.calls if event.texts[row] in guesses.call_words]
     link = guesses.assign("id", lambda field: _score_link(field, event, guesses))
     if link is None:
-        guesses.questions.append("Which field pairs an invocation with its return? None was recognised.")
+        guesses.questions.append(f"Does {event.name} tell invocations from returns? No field pairs them.")
         return
+    guesses.roles["event"] = event
+    guesses.calls = [row for row in guesses.calls if event.texts[row] in guesses.call_words]
     returns = _pair(link, event, guesses) or {}
     guesses.returns = [returns.get(row, row) for row in guesses.calls]
     if len(set(link.at(guesses.calls))) < len(guesses.calls):
@@ -112,7 +143,10 @@ def _guess_events(guesses: Guesses) -> None:
 def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[str]]:
     """Return the texts that mark an invocation, and those that mark a return."""
     calls, returns = [], []
-    for text in dict.fromkeys(filter(None, field.texts)):
+    texts, own = dict.fromkeys(filter(None, field.texts)), set(field.at(guesses.calls))
+    if len(texts) == 2 and len(own) == 1 and field.texts.count(*own) == len(guesses.calls):
+        return [*own], [*(texts.keys() - own)]  # only invocations have a function
+    for text in texts:
         words = {word.lower() for word in _WORD.findall(text)} - set(guesses.meanings)
         if words & RETURNS or any(map(lookup_status, words)):
             returns.append(text)
@@ -123,7 +157,7 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
 
 def _score_event(field: Field, guesses: Guesses) -> int:
     """Return the number of its distinct texts, if about as many mark a return as an invocation."""
-    if len(set(field.texts)) > _MAX_WORDS:
+    if len(set(field.texts)) > MAX_WORDS:
         return 0
     calls, returns = _split_event_words(field, guesses)
     called = sum(text in calls for text in field.at(guesses.calls))
@@ -157,50 +191,3 @@ def _score_transaction(field: Field, guesses: Guesses) -> bool:
     is_named = field.role == "transaction" or bool(field.words & {"tx", "txn", "xid", "txid", "trx"})
     is_shared = len(set(field.at(guesses.calls))) < len(guesses.calls) and "event" not in guesses.roles
     return is_named and is_shared and "tid" not in field.words
-
-
-def guess_outcome(guesses: Guesses) -> None:
-    """Find the fields of the outcome and the error."""
-    rows = guesses.returns
-    outcome = guesses.assign("outcome", lambda field: _score_outcome(field, rows))
-    event = guesses.roles.get("event")
-    if outcome is None and event is not None and any(map(lookup_status, map(normalise_word, event.at(rows)))):
-        outcome = guesses.roles["outcome"] = event
-    guesses.assign("error", lambda field: _score_error(field, rows))
-    if outcome is None:
-        if "error" not in guesses.roles and guesses.list_free():
-            guesses.questions.append("Did every operation succeed? No field seems to be the outcome.")
-        return
-    counts = Counter(outcome.at(rows))
-    words = {text: normalise_word(text) for text in counts if text not in guesses.call_words}
-    usual = counts.most_common(1)[0][0]
-    is_code = words.get(usual) == "0" or {"0", "1"} == set(words.values()) != {words.get(usual)}
-    if is_code or not all(lookup_status(word) for word in words.values() if word):
-        successes = [text for text, word in words.items() if lookup_status(word) is Status.OK and not is_code]
-        guesses.success_words = successes or [usual]
-        listed = " or ".join(map(repr, guesses.success_words))
-        guesses.questions.append(f"Does {outcome.name} mean success if it is {listed}, and only then?")
-
-
-def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
-    """Prefer a field of known statuses with a fitting name, and then the most detailed one."""
-    words = Counter(normalise_word(text) for text in field.at(rows) if text)
-    if not words or len(words) > _MAX_WORDS or field.is_group:
-        return ()
-    statuses = {word: lookup_status(word) for word in words}
-    successes = sum(count for word, count in words.items() if statuses[word] is Status.OK)
-    is_named = field.role == "outcome" or bool(field.words & {"status", "code", "outcome", "success", "rc"})
-    is_known = all(statuses.values()) and 4 * successes > len(rows) and not words.keys() <= BINARY.keys()
-    if is_known and all(map(str.isdigit, words)):  # a size may be 200 too
-        is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
-    if set(words) <= {"info", "warn", "warning", "error", "debug"}:  # a log level
-        return ()
-    is_full = field.share_filled(rows) > 0.5
-    return (is_known, is_named, len(words)) if is_known or (is_named and is_full) else ()
-
-
-def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
-    texts = [text for text in field.at(rows) if text and normalise_word(text) not in ("0", "false")]
-    is_named = field.role == "error" or bool(field.words & {"error", "err", "exception", "failure"})
-    is_problem = bool(texts) and 2 * len(texts) < len(rows) and all(map(_PROBLEM.search, texts))
-    return (is_problem, is_named, len(texts)) if is_problem or (is_named and texts) else ()

@@ -26,8 +26,8 @@ class Guesses:
     call_words: list[str] = field(default_factory=list)
     """The texts of the event's field that mark an invocation."""
     return_words: list[str] = field(default_factory=list)
-    success_words: list[str] = field(default_factory=list)
-    """The texts that mean success, if the outcome's field has words of its own."""
+    outcomes: dict[str, str] = field(default_factory=dict)
+    """The meanings of some texts of the outcome's field, if it has words of its own or is not always filled."""
     calls: list[int] = field(default_factory=list)
     """For each operation, the record with its function and argument."""
     returns: list[int] = field(default_factory=list)

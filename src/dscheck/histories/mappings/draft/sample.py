@@ -18,6 +18,8 @@ from dscheck.histories.mappings.splitting import split_fields
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 
+MAX_WORDS: Final = 40
+"""A field with more distinct texts holds no functions, events or outcomes."""
 _MAX_RECORDS: Final = 2_000
 _MAX_NAMES: Final = 80
 """The most fields that are taken from one object or text."""
@@ -62,9 +64,12 @@ class Field:
         """Return the share of these records in which it is not empty; 0 if there are none."""
         return sum(map(bool, self.at(rows))) / max(len(rows), 1)
 
+    def is_part_of(self, other: Field) -> bool:
+        return self is not other and self.path[: len(other.path)] == other.path
+
     def overlaps(self, other: Field) -> bool:
         """Return whether the two are the same, or one is a part of the other."""
-        return self.path[: len(other.path)] == other.path[: len(self.path)]
+        return self is other or self.is_part_of(other) or other.is_part_of(self)
 
 
 class Sample(NamedTuple):
@@ -99,19 +104,23 @@ def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
 def _find_nested_records(values: Sequence[Any]) -> str | None:
     """Return the path of the list that holds the records, if the values only wrap them.
 
-    A list of tags, or of the steps of a transaction, is a part of a record.
+    That is the outermost list whose items have a function, or else the longest one.
     """
+    if len(values) > 1 and _have_functions(values):
+        return None
     paths = dict.fromkeys(path for value in values[:10] for path in _list_paths(value))
     lists = {path: [item for value in values for item in find_items(value, path)[0]] for path in paths}
-    counts = {
-        path: len(items)
-        for path, items in lists.items()
-        if len(items) > len(values) - (len(values) == 1)
-        and not (len(values) > 1 and assign_roles([path.rpartition(".")[2]], {}).columns)
-        and not _are_pairs(items)
+    lists = {
+        path: items for path, items in lists.items() if len(items) >= len(values) and not _are_pairs(items)
     }
-    outermost = [path for path in counts if not any(_is_record_of(other, path, counts) for other in counts)]
-    return max(outermost, key=counts.__getitem__, default=None)
+    longest = max(reversed(lists), key=lambda path: len(lists[path]), default=None)
+    return next((path for path, items in lists.items() if _have_functions(items)), longest)
+
+
+def _have_functions(items: Sequence[Any]) -> bool:
+    names = dict.fromkeys(name for item in items[:100] if isinstance(item, dict) for name in item)
+    roles = assign_roles([name for name in names if name != "type"], {}).columns
+    return "function" in roles or {"micro", "process"} <= roles.keys()
 
 
 def _list_paths(value: Any) -> list[str]:
@@ -125,13 +134,8 @@ def _list_paths(value: Any) -> list[str]:
     return paths
 
 
-def _is_record_of(outer: str, inner: str, counts: dict[str, int]) -> bool:
-    """Return whether the inner list is a short one in each item of the outer, like micro-operations."""
-    is_steps = "micro" in assign_roles([inner.rpartition(".")[2]], {}).columns
-    return inner.startswith(f"{outer}.") and counts[outer] > 1 and is_steps
-
-
 def _are_pairs(items: list[Any]) -> bool:
+    """Return whether the items are tags or headers, which are a part of a record."""
     return all(isinstance(name, str) for name in split_fields(items[:100])) and len(items[0]) <= 3
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from itertools import product
 from typing import Any, Final
@@ -11,33 +12,17 @@ from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
-_VALUE_WORDS: Final = {
-    "value",
-    "val",
-    "body",
-    "payload",
-    "data",
-    "item",
-    "element",
-    "member",
-    "amount",
-    "delta",
-}
-_KEY_WORDS: Final = {
-    "key",
-    "queue",
-    "topic",
-    "lock",
-    "resource",
-    "counter",
-    "object",
-    "register",
-    "partition",
-}
+_VALUE_WORDS: Final = set(
+    ["value", "val", "body", "payload", "data", "item", "element", "member", "amount", "delta"]
+)
+_KEY_WORDS: Final = set(
+    ["key", "queue", "topic", "lock", "resource", "counter", "object", "register", "partition"]
+)
 _SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "ttl"}
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
 _FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
+_URL: Final = re.compile(r"/|\w++://")
 _MIN_SCORE: Final = 1.5
 
 
@@ -77,6 +62,8 @@ def guess_values(guesses: Guesses) -> None:
     operations = _Operations(guesses)
     guesses.assign("key", lambda field: field.role == "key" and (field.share_filled(guesses.calls),))
     written, read = _find_value_fields(operations)
+    if read is None and written is not None and not written.share_filled(operations.reads):
+        read = written if written.role != "argument" else None  # no read has found anything
     for name, function in guesses.meanings.items():
         if function.needs_result and read is not None:
             guesses.results[name] = read
@@ -95,16 +82,31 @@ def _collect_values(field: Field, rows: Sequence[int]) -> list[str]:
     return [str(item).removesuffix(".0") for item in items]
 
 
+def _is_determined(field: Field, other: Field, guesses: Guesses) -> bool:
+    """Return whether the field varies, but only with another field that has far fewer values than calls."""
+    texts, others = field.at(guesses.calls), other.at(guesses.calls)
+    count = len(set(others))
+    return len(set(texts)) > 1 and len(set(zip(texts, others, strict=True))) == count <= len(texts) / 2
+
+
 def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | None]:
     """Return the field of the values that are written, and that of those that are read."""
     writes, reads = operations.writes, operations.reads
     fields = [field for field in operations.guesses.list_free() if not field.words & _SIZE_WORDS]
-    written = {
-        field: set(_collect_values(field, writes)) for field in fields if field.share_filled(writes) > 0.5
-    }
-    read = {field: set(_collect_values(field, reads)) for field in fields if field.share_filled(reads)}
-    if any(function.argument is ArgumentKind.TRANSFER for function in operations.guesses.meanings.values()):
-        read = {field: values for field, values in read.items() if field.is_group}  # balances by account
+    process = operations.guesses.roles.get("process")
+    fields = [
+        field for field in fields if not (process and _is_determined(field, process, operations.guesses))
+    ]
+    written = {one: set(_collect_values(one, writes)) for one in fields if one.share_filled(writes) > 0.5}
+    read = {one: set(_collect_values(one, reads)) for one in fields if one.share_filled(reads)}
+    kinds = {function.argument for function in operations.guesses.meanings.values()}
+    if ArgumentKind.TRANSFER in kinds:  # the reads return balances by account
+        return None, next(
+            (field for field in read if field.is_group and not field.share_filled(writes)), None
+        )
+    if ArgumentKind.AMOUNT in kinds:  # a counter's reads do not repeat its amounts
+        written = {field: set() for field in written if field.role or field.words & _AMOUNT_WORDS}
+        written = {field: none for field, none in written.items() if field.role != "call"}
 
     def score(field: Field | None, role: str, others: Sequence[int]) -> float:
         if field is None:
@@ -139,7 +141,7 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
         guesses.arguments[name] = argument
     elif function.needs_argument:
         guesses.questions.append(f"Which field is the argument of {name}? None was recognised.")
-    if function.result in (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED):
+    if function.result in (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN):
         _guess_flag(operations, name, function)
     if function.needs_result and name not in guesses.results:
         guesses.questions.append(f"Which field is the result of {name}? None was recognised.")
@@ -167,7 +169,8 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
     guesses = operations.guesses
     returns = operations.select(guesses.returns, lambda other: other == function)
     shared = [field for field in guesses.results.values() if field is not guesses.arguments.get(name)]
-    for field in (*shared, *operations.list_own_fields(function, guesses.returns)):
+    named = [field for field in guesses.list_free() if field.role == "result"]
+    for field in (*shared, *named, *operations.list_own_fields(function, guesses.returns)):
         texts = {text.lower() for text in field.at(returns)} - {""}
         if (
             texts
@@ -198,11 +201,12 @@ def _score_key(field: Field, operations: _Operations) -> tuple[Any, ...]:
             read += [(value, text) for value in _collect_values(guesses.results[name], [end])]
     values = {value for value, _ in written}
     shared = [pair in written for pair in read if pair[0] in values]
+    keys_read = {key for value, key in read if value in values}
     is_function = len(set(zip(guesses.functions, texts, strict=True))) == len(set(texts))
-    is_linked = len(shared) > 1 and sum(shared) >= 0.95 * len(shared) and len(values) > len(set(texts))
+    is_linked = len(keys_read) > 1 and sum(shared) >= 0.95 * len(shared) and len(values) > len(set(texts))
     parent = next((one for one in guesses.sample.fields if one.path == field.path[:-1]), None)
-    is_in_url = parent is not None and not field.words and "/" in parent.texts[guesses.calls[0]].split(" ")[0]
-    is_named = bool(field.words & _KEY_WORDS) or is_in_url
+    is_in_url = parent is not None and not field.words and _URL.match(parent.texts[guesses.calls[0]])
+    is_named = bool(field.words & _KEY_WORDS) or bool(is_in_url)
     if is_function or field.is_group or not (is_linked or is_named):
         return ()
     return is_linked, is_named, len(set(texts))

@@ -103,6 +103,13 @@ class _Writer:
         for text, name in self._guesses.function_names.items():
             yield f"    {_quote(text)}: {_quote(name)},"
         yield from ("}", "")
+        if self._guesses.outcomes:
+            yield "# Each is ok, fail (no effect), unknown (may have taken effect), or absent (nothing found)."
+            yield "OUTCOMES = {"
+            yield from (
+                f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
+            )
+            yield from ("}", "")
         if self._nulls:
             yield from ("", "def parse(text):")
             yield from (f"    return None if text in {_quote_all(self._nulls)} else parse_value(text)", "")
@@ -198,16 +205,13 @@ class _Writer:
         ]
 
     def _list_outcome(self) -> list[str]:
-        """Return the keywords of the outcome. A status of the log's own that is no success is an error."""
-        successes, outcome = self._guesses.success_words, self._roles.get("outcome")
-        if outcome is None or not successes:
+        """Return the keywords of the outcome. One that is false may have failed, or found nothing."""
+        if not self._guesses.outcomes:
             return self._list_keywords(("outcome", "error"))
-        assignment = f"status = {self._get_text(outcome)}"
+        assignment = f"status = {self._get(self._roles['outcome'])}"
         self._assignments.append(assignment)
-        message = 'f"status {status}"'
-        if error := self._roles.get("error"):
-            message = f"{self._get(error)} or {message}"
-        return [f"error=None if status in {_quote_all(successes)} else {message}"]
+        outcome = 'outcome=OUTCOMES.get("" if status in (None, "-") else str(status), False)'
+        return [outcome, *self._list_keywords(["error"])]
 
     def _iter_operation(self) -> Iterator[str]:
         yield from self._iter_function()

@@ -1,0 +1,129 @@
+"""Find the fields that may hold times or durations, and parse them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import UNITS
+from dscheck.histories.formats.columns.tables import read_exact_table
+from dscheck.histories.mappings.draft.sample import Field
+
+Numbers = npt.NDArray[np.float64]
+"""One number for each operation; NaN where it is missing."""
+
+START_WORDS: Final = set(
+    ["start", "started", "begin", "began", "invoke", "invoked", "call", "sent", "request", "req"]
+)
+END_WORDS: Final = set(
+    ["end", "ended", "finish", "finished", "return", "returned", "done", "stop", "completed"]
+)
+_DURATION_WORDS: Final = set(["duration", "dur", "latency", "elapsed", "took", "rt", "rtt", "time", "lat"])
+_UNIT_WORDS: Final = {
+    "s": {"s", "sec", "secs", "seconds"},
+    "ms": {"ms", "msec", "millis", "milliseconds"},
+    "us": {"us", "usec", "micro", "micros", "microseconds"},
+    "ns": {"ns", "nano", "nanos", "nanoseconds"},
+}
+_UNIX_UNITS: Final = {10: "s", 13: "ms", 16: "us", 19: "ns"}
+"""By the number of digits of a Unix time."""
+_MOSTLY: Final = 0.7
+
+
+@dataclass(frozen=True)
+class Series:
+    """The times or durations in a field."""
+
+    field: Field
+    numbers: Numbers
+    units: tuple[str, ...]
+    """The units that the numbers may have. Those of dates, and of texts such as 5ms, are in ns."""
+    is_numeric: bool
+    is_named: bool = True
+    """Whether its name or its form shows what it is. Otherwise it is just some number."""
+
+    @cached_property
+    def step(self) -> float:
+        """The resolution of the numbers, as far as floats show it."""
+        numbers = self.numbers[~np.isnan(self.numbers)]
+        noise = float(np.abs(numbers).max()) * 2**-50
+        steps = (10.0**exponent for exponent in range(0 if self.is_numeric else 9, -10, -1))
+        fits = (step for step in steps if (np.abs(numbers - np.round(numbers / step) * step) <= noise).all())
+        return max(next(fits, 0), noise)
+
+
+def share_rising(numbers: Numbers, tolerance: float = 0) -> float:
+    """Return the share of the numbers that are not below the one before them."""
+    steps = np.diff(numbers[~np.isnan(numbers)])
+    return float((steps >= -tolerance).mean()) if len(steps) else 1
+
+
+def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
+    """Return the times in a field, if they are dates, Unix times, or numbers under the name of a time."""
+    if field.share_filled(rows) < 0.5:
+        return None
+    texts = field.at(rows)
+    if (numbers := _parse_numbers(texts)) is None:
+        dates = _parse_with_units(texts, "invoked") if all(":" in text for text in texts if text) else None
+        return None if dates is None else Series(field, dates, ("ns",), False)
+    low, high = np.nanmin(numbers), np.nanmax(numbers)
+    unit = _UNIX_UNITS.get(len(f"{low:.0f}"))
+    if unit and f"{low:.0f}"[0] == "1" and high < 1.1 * low and (high > low or field.role):
+        return Series(field, numbers, (unit,), True)
+    has_time_word = field.words & {"t", "at", "time", "ts", *START_WORDS, *END_WORDS}
+    is_named = (field.role == "time" or has_time_word) and not field.words & {"id", "bytes", "size"}
+    if field.role in ("invoked", "returned") or (is_named and share_rising(numbers) > _MOSTLY):
+        return Series(field, numbers, _list_units(field), True)
+    return None
+
+
+def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
+    """Return the durations in a field, if they are texts such as 5ms, or numbers that may be durations."""
+    if field.share_filled(rows) < 0.5 or field.role not in (None, "duration", "time"):
+        return None
+    texts = field.at(rows)
+    if (numbers := _parse_numbers(texts)) is None:
+        durations = _parse_with_units(texts, "duration")
+        return None if durations is None else Series(field, durations, ("ns",), False)
+    units = _list_units(field)
+    is_named = field.role == "duration" or bool(field.words & _DURATION_WORDS) or len(units) == 1
+    is_unnamed = not field.words and len(set(texts)) > 3
+    if (numbers < 0).any() or not (is_named or is_unnamed):
+        return None
+    return Series(field, numbers, units, True, is_named)
+
+
+def _list_units(field: Field) -> tuple[str, ...]:
+    return next(((unit,) for unit, words in _UNIT_WORDS.items() if words & field.words), (*UNITS,))
+
+
+def _parse_numbers(texts: Sequence[str]) -> Numbers | None:
+    with suppress(ValueError):
+        numbers = np.array([float(text or "nan") for text in texts])
+        return numbers if np.abs(np.nan_to_num(numbers)).max() < 2**63 else None
+    return None
+
+
+def _parse_with_units(texts: Sequence[str], role: str) -> Numbers | None:
+    """Parse dates (`invoked`) or texts such as 1.5ms (`duration`) as a table would, into ns."""
+    filled = [text for text in texts if text]
+    if not all(any(map(str.isdigit, text)) for text in filled) or _parse_numbers(filled[:1]) is not None:
+        return None
+    other = {"returned": filled} if role == "invoked" else {"invoked": [0] * len(filled)}
+    columns: dict[str, Sequence[Any]] = {"function": ["op"] * len(filled), role: filled, **other}
+    try:
+        history = read_exact_table("", "", columns, range(len(filled)), {"invoked": "ns"})
+    except HistoryError:
+        return None
+    parsed = history.invoke_time if role == "invoked" else history.return_time
+    numbers = np.full(len(texts), np.nan)
+    if parsed is not None:
+        numbers[np.flatnonzero(list(map(bool, texts)))[history.line]] = parsed
+    return numbers
