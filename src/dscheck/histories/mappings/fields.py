@@ -21,6 +21,7 @@ FieldPath = tuple[Any, ...]
 _CONTAINERS: Final = frozenset((dict, list))
 _MAX_NESTED_FIELDS: Final = 64
 """An object with more names than this is one value, such as a table of balances."""
+_BOOLEANS: Final = {word: word[0] in "tT" for word in ("true", "True", "TRUE", "false", "False", "FALSE")}
 _TEXT: Final = "text"
 _MAX_FIELDS: Final = 500
 _MAX_DEPTH: Final = 8
@@ -262,4 +263,4 @@ def parse_value(text: Any) -> Any:
     return _parse_text(text) if isinstance(text, str) else text
 
 
-_parse_text: Final = lru_cache(maxsize=1 << 12)(cells.parse_value)
+_parse_text: Final = lru_cache(maxsize=1 << 12)(partial(cells.parse_value, words=_BOOLEANS))

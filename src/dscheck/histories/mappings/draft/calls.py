@@ -70,6 +70,8 @@ def _is_step(step: Any) -> bool:
 def _find_function(text: str) -> str:
     """Return the function that a text names, as in `get`, `kv.Get` or `GetItem`; "" if it names none."""
     words = [word.lower() for word in _WORD.findall(text[-80:])]
+    if len(words) in (1, 2) and words[-1] in ("id", "ids") and words != ["id"]:  # as in `new_id`
+        return "generate"
     spans = [(start, start + size) for size in (3, 2, 1) for start in reversed(range(len(words) - size + 1))]
     names = (_COMMANDS.get(name := "_".join(words[start:end]), name) for start, end in spans)
     known = [name for name in names if possible_meanings(name) or name in _TRANSACTION_MARKERS]

@@ -27,7 +27,7 @@ class Guesses:
     """The texts of the event's field that mark an invocation."""
     return_words: list[str] = field(default_factory=list)
     outcomes: dict[str, str] = field(default_factory=dict)
-    """The meanings of some texts of the outcome's field, if it has words of its own or is not always filled."""
+    """The meanings of the texts of the outcome's field, unless a table would read them as they are."""
     calls: list[int] = field(default_factory=list)
     """For each operation, the record with its function and argument."""
     returns: list[int] = field(default_factory=list)

@@ -15,6 +15,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.histories.formats.columns.cells import UNITS
+from dscheck.histories.formats.columns.statuses import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.draft.series import (
@@ -30,10 +31,8 @@ from dscheck.histories.mappings.draft.series import (
 Groups = dict[Field, npt.NDArray[np.intp]]
 """For each field that may name the clients, a number for the client of each operation."""
 
-_CLIENT_WORDS: Final = set(
-    ["client", "thread", "worker", "session", "conn", "connection", "vu", "goroutine", "owner"]
-)
-_ADDRESS_WORDS: Final = set(["addr", "address", "ip", "remote", "peer", "pid", "user", "process"])
+_CLIENT_WORDS: Final = split_words("client thread worker session conn connection vu goroutine owner")
+_ADDRESS_WORDS: Final = split_words("addr address ip remote peer pid user process")
 _ROLE_WORDS: Final = {"invoked": START_WORDS, "returned": END_WORDS}
 _MAX_CONCURRENCY: Final = 64
 """Durations in a unit that would make more operations run at once, on average, are in a smaller one."""
@@ -52,6 +51,8 @@ class _Intervals(NamedTuple):
     starts: Numbers
     ends: Numbers
     tolerance: float
+    extent: float
+    """The time from the first operation to the last, by the field of the time alone."""
 
     @property
     def length(self) -> float:
@@ -103,7 +104,9 @@ def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Ite
             tolerance = max(start.step * UNITS[unit], end.step * UNITS[end.units[0]])
             is_known = start.is_numeric and end.is_numeric and start.units == end.units == (unit,)
             units = {"time_unit": unit} if is_known else {}
-            yield _Intervals({"invoked": start, "returned": end}, units, starts, ends, tolerance)
+            yield _Intervals(
+                {"invoked": start, "returned": end}, units, starts, ends, tolerance, float(np.ptp(starts))
+            )
     for role, clock, duration in product(("returned", "invoked"), clocks, durations):
         for time_unit, unit in product(clock.units, duration.units):
             times, spans = clock.numbers * UNITS[time_unit], duration.numbers * UNITS[unit]
@@ -111,25 +114,28 @@ def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Ite
             options = (("time_unit", time_unit, clock), ("duration_unit", unit, duration))
             units = {option: value for option, value, series in options if series.is_numeric}
             tolerance = clock.step * UNITS[time_unit] + duration.step * UNITS[unit]
+            extent = float(np.nanmax(times) - np.nanmin(times))
             if not np.isnan(starts).all():
                 yield _Intervals(
-                    {role: clock, "duration": duration}, units, starts, starts + spans, tolerance
+                    {role: clock, "duration": duration}, units, starts, starts + spans, tolerance, extent
                 )
 
 
 def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
     """Rank a reading, or return () to reject it. Of those that fit, the widest cannot cause a false alarm."""
     overlaps = {field: _share_overlapping(reading, numbers) for field, numbers in groups.items()}
-    count, length = len(reading.starts), reading.length
-    extent = float(np.nanmax(reading.starts) - np.nanmin(reading.starts))
+    count, length, extent = len(reading.starts), reading.length, reading.extent
     concurrency = length * count / (extent + reading.tolerance)
     if "duration" in reading.series and not reading.series["duration"].is_named:
         clients = [field for field in groups if _names_clients(field) and overlaps[field] < _MAX_OVERLAP]
         if not any(concurrency > _MIN_BUSY * (groups[field].max() + 1) for field in clients):
             return ()
+    is_plausible = concurrency <= min(_MAX_CONCURRENCY, count)
+    if not is_plausible and not reading.names:
+        return ()
     overlap = min((share for field, share in overlaps.items() if _names_clients(field) == 2), default=0)
     return (
-        concurrency <= min(_MAX_CONCURRENCY, count),
+        is_plausible,
         overlap < _MAX_OVERLAP,
         reading.tolerance < length,
         reading.names,

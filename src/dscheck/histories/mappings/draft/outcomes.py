@@ -4,14 +4,28 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.statuses import BINARY, Status, lookup_status, normalise_word
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.formats.columns.cells import is_error
+from dscheck.histories.formats.columns.statuses import (
+    BINARY,
+    Status,
+    are_codes,
+    classify_code,
+    is_code_header,
+    is_timeout_error,
+    lookup_status,
+    normalise_word,
+)
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
+from dscheck.histories.not_found import is_not_found_error
 
 _PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
+_REFUSED: Final = re.compile(r"conn(ection)?.?refused|connectexception")
+"""The request never reached the system."""
 _MIN_READS: Final = 8
 """A flag that has one value in this many successful reads may be the outcome."""
 
@@ -23,24 +37,57 @@ def guess_outcome(guesses: Guesses) -> None:
     event = guesses.roles.get("event")
     if outcome is None and event is not None and any(map(_lookup, {*event.at(rows)} - {*guesses.call_words})):
         outcome = guesses.roles["outcome"] = event
-    guesses.assign("error", lambda field: _score_error(field, rows))
-    if outcome is None:
-        return
-    counts = Counter(text for text in outcome.at(rows) if text not in guesses.call_words)
+    error = guesses.assign("error", lambda field: _score_error(field, rows))
+    if outcome is not None:
+        _explain_statuses(guesses, outcome)
+    elif error is not None and len(set(error.at(rows))) <= MAX_WORDS:
+        guesses.roles["outcome"] = error
+        _explain_words(
+            guesses, error, {text: "ok" for text in error.at(rows) if not is_error(text)} | {"": "ok"}
+        )
+
+
+def _explain_statuses(guesses: Guesses, outcome: Field) -> None:
+    """List the meanings of the outcome's texts, unless all are statuses that leave no doubt about reads."""
+    counts = Counter(text for text in outcome.at(guesses.returns) if text not in guesses.call_words)
     usual = counts.most_common(1)[0][0]
     is_code = normalise_word(usual) == "0"
-    known = {} if is_code else {text: text for text in counts if _lookup(text)}
-    has_success = Status.OK in map(_lookup, known)
-    if has_success and "" in counts:
-        guesses.outcomes = {**known, "": "unknown"}
-    elif not has_success:
-        guesses.outcomes = {**known, usual: "ok"}
+    known = {text: text for text in counts if not is_code and _lookup(text) not in (None, Status.NEGATIVE)}
+    if Status.OK not in map(_lookup, known):
+        known[usual] = "ok"
         guesses.questions.append(f"Does {outcome.name} mean success if it is {usual!r}? See OUTCOMES.")
-    elif len(known) < len(counts):
-        guesses.outcomes = known
-    if unknown := [text for text in counts if guesses.outcomes and text not in guesses.outcomes]:
-        listed = ", ".join(map(repr, unknown))
-        guesses.questions.append(f"What does {outcome.name} mean if it is {listed}? Add it to OUTCOMES.")
+    if "" in counts:
+        known.setdefault("", "unknown")
+    if any(known.get(text) != text for text in counts):
+        _explain_words(guesses, outcome, known)
+
+
+def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> None:
+    """Give each of the other texts of a field a meaning. One that is in doubt is checked in both ways."""
+    guesses.outcomes = dict(known)
+    is_read = {name: one.may_find_nothing for name, one in guesses.meanings.items()}
+    calls = list(zip(guesses.functions, field.at(guesses.returns), strict=True))
+    of_writes = {text for name, text in calls if not is_read.get(name)}
+    unclear = [
+        text for text in dict.fromkeys(text for _, text in calls) if text not in (*known, *guesses.call_words)
+    ]
+    for text in unclear:
+        word = normalise_word(text)
+        is_code = is_code_header(field.words) and are_codes({word})
+        status = classify_code(field.words, word) if is_code else None
+        if is_timeout_error(word) or status is Status.UNKNOWN:
+            guesses.outcomes[text] = "unknown"
+        elif _REFUSED.search(word) or (is_code and word == "111"):  # ECONNREFUSED
+            guesses.outcomes[text] = "fail"
+        elif text in of_writes:
+            guesses.outcomes[text] = "failure"
+        elif is_not_found_error(word) or status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
+            guesses.outcomes[text] = "absent"
+        else:
+            guesses.outcomes[text] = "false" if word in BINARY else "failure"
+    if unclear:
+        listed = shorten_input(", ".join(map(repr, unclear)))
+        guesses.questions.append(f"What does {field.name} mean if it is {listed}? See OUTCOMES.")
 
 
 def guess_flag(guesses: Guesses) -> None:
@@ -53,11 +100,10 @@ def guess_flag(guesses: Guesses) -> None:
     def score(field: Field) -> bool:
         texts = set(field.at(guesses.returns))
         is_flag = len(texts) == 2 and all(len(text) == 1 or text.lower() in BINARY for text in texts)
-        others = [row for row in guesses.returns if row not in set(reads)] if is_flag else []
-        return len(reads) >= _MIN_READS and len(set(field.at(reads))) == 1 < len(set(field.at(others)))
+        return is_flag and len(reads) >= _MIN_READS and len(set(field.at(reads))) == 1
 
     if flag := guesses.assign("outcome", score):
-        guesses.outcomes = {flag.texts[reads[0]]: "ok"}
+        _explain_words(guesses, flag, {flag.texts[reads[0]]: "ok"})
         guesses.questions.append(f"Is {flag.name} the outcome, and {flag.texts[reads[0]]!r} a success?")
     elif guesses.list_free():
         guesses.questions.append("Did every operation succeed? No field seems to be the outcome.")
@@ -70,7 +116,7 @@ def _lookup(text: str) -> Status | None:
 def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     """Prefer a field of known statuses with a fitting name, and then the most detailed one."""
     words = Counter(normalise_word(text) for text in field.at(rows) if text)
-    if not words or len(words) > MAX_WORDS or field.is_group:
+    if not words or len(words) > MAX_WORDS or dict in map(type, field.cells):
         return ()
     statuses = {word: lookup_status(word) for word in words}
     successes = sum(count for word, count in words.items() if statuses[word] is Status.OK)

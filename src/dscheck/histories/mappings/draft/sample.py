@@ -35,6 +35,8 @@ class Field:
     cells: list[Any]
     is_group: bool = False
     """Whether its parts are fields too."""
+    instant: tuple[str, str] | None = None
+    """The names of its parts, if they are seconds and nanoseconds. Its cells are then nanoseconds."""
 
     @cached_property
     def name(self) -> str:
@@ -146,10 +148,21 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
         parts = list(map(_split, field.cells)) if len(path) < _MAX_DEPTH else []
         if field.path == ("text",) and len(names) > 1:  # logfmt, whose pairs are fields already
             parts = [{at: word for at, word in part.items() if at not in names} for part in parts]
-        field.is_group = any(parts)
+        field = _join_instant(field, parts) or field
+        field.is_group = any(parts) and not field.instant
         yield field
         if field.is_group:
             yield from _iter_fields(parts, field.path)
+
+
+def _join_instant(field: Field, parts: Sequence[dict[Any, Any]]) -> Field | None:
+    """Return a time in two parts, as protobuf and Java write it, as one field."""
+    names = tuple(parts[0]) if parts else ()
+    if len(names) != 2 or "second" not in str(names[0]).lower() or "nano" not in str(names[1]).lower():
+        return None
+    if any(tuple(part) != names or {*map(type, part.values())} != {int} for part in parts):
+        return None
+    return Field(field.path, [part[names[0]] * 10**9 + part[names[1]] for part in parts], instant=names)
 
 
 def _split(cell: Any) -> dict[Any, Any]:

@@ -13,19 +13,16 @@ import numpy.typing as npt
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS
+from dscheck.histories.formats.columns.statuses import split_words
 from dscheck.histories.formats.columns.tables import read_exact_table
 from dscheck.histories.mappings.draft.sample import Field
 
 Numbers = npt.NDArray[np.float64]
 """One number for each operation; NaN where it is missing."""
 
-START_WORDS: Final = set(
-    ["start", "started", "begin", "began", "invoke", "invoked", "call", "sent", "request", "req"]
-)
-END_WORDS: Final = set(
-    ["end", "ended", "finish", "finished", "return", "returned", "done", "stop", "completed"]
-)
-_DURATION_WORDS: Final = set(["duration", "dur", "latency", "elapsed", "took", "rt", "rtt", "time", "lat"])
+START_WORDS: Final = split_words("start started begin began invoke invoked call sent request req")
+END_WORDS: Final = split_words("end ended finish finished return returned done stop completed")
+_DURATION_WORDS: Final = split_words("duration dur latency elapsed took rt rtt time lat")
 _UNIT_WORDS: Final = {
     "s": {"s", "sec", "secs", "seconds"},
     "ms": {"ms", "msec", "millis", "milliseconds"},

@@ -7,20 +7,18 @@ from collections.abc import Callable, Sequence
 from itertools import product
 from typing import Any, Final
 
+from dscheck.histories.formats.columns.statuses import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
-_VALUE_WORDS: Final = set(
-    ["value", "val", "body", "payload", "data", "item", "element", "member", "amount", "delta"]
-)
-_KEY_WORDS: Final = set(
-    ["key", "queue", "topic", "lock", "resource", "counter", "object", "register", "partition"]
-)
+_VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta")
+_KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition")
 _SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "ttl"}
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
+_REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
 _FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
 _URL: Final = re.compile(r"/|\w++://")
 _MIN_SCORE: Final = 1.5
@@ -33,7 +31,7 @@ class _Operations:
         self.guesses = guesses
         self.meanings = [guesses.meanings.get(name) for name in guesses.functions]
         self.writes = self.select(guesses.calls, _has_argument)
-        self.reads = self.select(guesses.returns, lambda function: function.needs_result)
+        self.reads = self.select(guesses.returns, _returns_value)
 
     def select(self, rows: Sequence[int], condition: Callable[[Function], bool]) -> list[int]:
         return [row for row, one in zip(rows, self.meanings, strict=True) if one and condition(one)]
@@ -53,6 +51,10 @@ class _Operations:
         ]
 
 
+def _returns_value(function: Function) -> bool:
+    return function.needs_result and function.result is not ResultKind.BOOLEAN
+
+
 def _has_argument(function: Function) -> bool:
     return function.needs_argument or function.argument is ArgumentKind.AMOUNT
 
@@ -65,7 +67,7 @@ def guess_values(guesses: Guesses) -> None:
     if read is None and written is not None and not written.share_filled(operations.reads):
         read = written if written.role != "argument" else None  # no read has found anything
     for name, function in guesses.meanings.items():
-        if function.needs_result and read is not None:
+        if _returns_value(function) and read is not None:
             guesses.results[name] = read
         if _has_argument(function) and written is not None:
             guesses.arguments[name] = written
@@ -169,7 +171,7 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
     guesses = operations.guesses
     returns = operations.select(guesses.returns, lambda other: other == function)
     shared = [field for field in guesses.results.values() if field is not guesses.arguments.get(name)]
-    named = [field for field in guesses.list_free() if field.role == "result"]
+    named = [field for field in guesses.list_free() if field.role == "result" or field.words & _REPLY_WORDS]
     for field in (*shared, *named, *operations.list_own_fields(function, guesses.returns)):
         texts = {text.lower() for text in field.at(returns)} - {""}
         if (

@@ -104,7 +104,8 @@ class _Writer:
             yield f"    {_quote(text)}: {_quote(name)},"
         yield from ("}", "")
         if self._guesses.outcomes:
-            yield "# Each is ok, fail (no effect), unknown (may have taken effect), or absent (nothing found)."
+            yield "# ok; fail (no effect); unknown (may have taken effect); absent (nothing was found)."
+            yield '# With "failure" the history must pass both as fail and as unknown.'
             yield "OUTCOMES = {"
             yield from (
                 f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
@@ -144,6 +145,11 @@ class _Writer:
 
     def _get(self, field: Field) -> str:
         self._used.append(field)
+        if field.instant:
+            seconds, nanoseconds = (
+                f"{self._name_variable(field.path)}[{_quote(name)}]" for name in field.instant
+            )
+            return f"{seconds} * 10**9 + {nanoseconds}"
         owner, name = self._name_variable(field.path[:-1]), _quote(field.path[-1])
         is_item = self._guesses.sample.has_list_records and len(field.path) == 1
         return f"{owner}[{name}]" if is_item else f"{owner}.get({name})"
@@ -211,6 +217,10 @@ class _Writer:
         assignment = f"status = {self._get(self._roles['outcome'])}"
         self._assignments.append(assignment)
         outcome = 'outcome=OUTCOMES.get("" if status in (None, "-") else str(status), False)'
+        if (
+            self._roles.get("error") is self._roles["outcome"]
+        ):  # a message that is not listed may be a timeout
+            return [outcome, 'error=None if status in (None, "-") or str(status) in OUTCOMES else status']
         return [outcome, *self._list_keywords(["error"])]
 
     def _iter_operation(self) -> Iterator[str]:
