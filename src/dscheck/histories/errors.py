@@ -10,6 +10,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import current_formatter
 
+DRAFT_FIX: Final = "draft a mapping with `dscheck verify ... --draft-mapping FILE.py`"
+"""Only the command has this option."""
 _OPTION: Final = re.compile(r"\{(\w+)=([^{}]*)\}")
 _MAX_WORD_CHARS: Final = 200
 _MAX_TEXT_CHARS: Final = 600

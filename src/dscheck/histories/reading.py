@@ -15,9 +15,10 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.histories.accounting import with_account
 from dscheck.histories.columns import Parse
-from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.errors import DRAFT_FIX, HistoryError, WrongOption
 from dscheck.histories.files import as_regular_files, is_stream, open_stream, read_head
 from dscheck.histories.formats.columns.mapping import parse_mapping
+from dscheck.histories.formats.columns.questions import OpenQuestions
 from dscheck.histories.formats.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
 from dscheck.histories.mappings.notation import MappingSource
@@ -262,6 +263,8 @@ def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, An
         if not getattr(module, "CHECKED", False):
             validate(history)
     except HistoryError as error:
+        if isinstance(error, OpenQuestions) and "draft" not in str(error):
+            error.advice = f"Or {DRAFT_FIX}."
         raise error.with_file(paths[0]) from error.__cause__
     except RecursionError as error:
         raise HistoryError("values are nested too deeply", file=paths[0]) from error
@@ -329,11 +332,10 @@ def _reads_several(module: ModuleType) -> bool:
 
 def _run_reader(module: ModuleType, paths: Sequence[Path], options: dict[str, Any]) -> History:
     if len(paths) > 1 and not hasattr(module, "read_many"):
+        problem = f"a history in the format {module.NAME} must be a single file, but got {len(paths):,}"
+        fix = "check separate runs one at a time; concatenate the parts of one run in the order of time"
         raise HistoryError(
-            f"a history in the format {module.NAME} must be a single file, but got {len(paths):,}",
-            fix="put all rows into one file"
-            if "columns" in _list_options(module)
-            else "give one file at a time",
+            problem, fix="put all rows into one file" if "columns" in _list_options(module) else fix
         )
     is_split = len(paths) > 1
     history: History = module.read_many(paths, **options) if is_split else module.read(paths[0], **options)
@@ -364,7 +366,10 @@ def _detect_format(path: Path, *, is_table: bool) -> ModuleType:
             problem = "the format is not recognised, and there is a NUL byte"
             raise HistoryError(problem, file=path, line=line, fix="if the file is text, remove its NUL bytes")
         names = ", ".join(module.NAME for module in modules)
-        fix = f"map a table's columns with {{columns=process=...,function=...}}, or set {{format=}}: {names}"
+        fix = (
+            f"{DRAFT_FIX}, name a table's columns with {{columns=process=...,function=...}}, "
+            f"or set {{format=}}: {names}"
+        )
         raise HistoryError("the format is not recognised", file=path, fix=fix)
     if len(best) > 1:
         names = " or ".join(module.NAME for module in best)

@@ -10,7 +10,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.mappings.draft.calls import guess_calls
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
-from dscheck.histories.mappings.draft.outcomes import guess_flag, guess_outcome
+from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
 from dscheck.histories.mappings.draft.sample import take_sample
 from dscheck.histories.mappings.draft.values import guess_values
 from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
@@ -27,7 +27,7 @@ class Draft(NamedTuple):
 def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
     guesses = Guesses(take_sample(paths, options._replace(keeps_prefix=True)))
-    for guess in (guess_calls, guess_outcome, guess_times, guess_values, guess_flag):
+    for guess in (guess_calls, guess_outcome, guess_times, guess_values, explain_outcome):
         guess(guesses)
     code, unread = write_code(guesses)
     questions = [*guesses.questions, *_try_code(code, guesses.sample.values)]

@@ -36,9 +36,16 @@ def guess_outcome(guesses: Guesses) -> None:
     outcome = guesses.assign("outcome", lambda field: _score_outcome(field, rows))
     event = guesses.roles.get("event")
     if outcome is None and event is not None and any(map(_lookup, {*event.at(rows)} - {*guesses.call_words})):
-        outcome = guesses.roles["outcome"] = event
-    error = guesses.assign("error", lambda field: _score_error(field, rows))
-    if outcome is not None:
+        guesses.roles["outcome"] = event
+    guesses.assign("error", lambda field: _score_error(field, rows))
+
+
+def explain_outcome(guesses: Guesses) -> None:
+    """Guess what the words of the outcome mean. This needs the results."""
+    rows, outcome, error = guesses.returns, guesses.roles.get("outcome"), guesses.roles.get("error")
+    if outcome is None and error is None:
+        _guess_flag(guesses)
+    elif outcome is not None:
         _explain_statuses(guesses, outcome)
     elif error is not None and len(set(error.at(rows))) <= MAX_WORDS:
         guesses.roles["outcome"] = error
@@ -68,6 +75,13 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
     is_read = {name: one.may_find_nothing for name, one in guesses.meanings.items()}
     calls = list(zip(guesses.functions, field.at(guesses.returns), strict=True))
     of_writes = {text for name, text in calls if not is_read.get(name)}
+    has_nil_reads = any(
+        is_read.get(name)
+        and _lookup(known.get(text, "")) is Status.OK
+        and not guesses.results[name].texts[row]
+        for (name, text), row in zip(calls, guesses.returns, strict=True)
+        if name in guesses.results
+    )
     unclear = [
         text for text in dict.fromkeys(text for _, text in calls) if text not in (*known, *guesses.call_words)
     ]
@@ -84,16 +98,14 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         elif is_not_found_error(word) or status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
             guesses.outcomes[text] = "absent"
         else:
-            guesses.outcomes[text] = "false" if word in BINARY else "failure"
+            guesses.outcomes[text] = "false" if word in BINARY and not has_nil_reads else "failure"
     if unclear:
         listed = shorten_input(", ".join(map(repr, unclear)))
         guesses.questions.append(f"What does {field.name} mean if it is {listed}? See OUTCOMES.")
 
 
-def guess_flag(guesses: Guesses) -> None:
-    """If there is no outcome yet, take a flag that has one value in all the reads that returned something."""
-    if guesses.roles.keys() & {"outcome", "error"}:
-        return
+def _guess_flag(guesses: Guesses) -> None:
+    """Take a flag as the outcome if it has one value in all the reads that returned something."""
     rows = zip(guesses.functions, guesses.returns, strict=True)
     reads = [row for name, row in rows if name in guesses.results and guesses.results[name].texts[row]]
 

@@ -19,6 +19,7 @@ _SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "t
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
 _REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
+_FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
 _FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
 _URL: Final = re.compile(r"/|\w++://")
 _MIN_SCORE: Final = 1.5
@@ -143,7 +144,7 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
         guesses.arguments[name] = argument
     elif function.needs_argument:
         guesses.questions.append(f"Which field is the argument of {name}? None was recognised.")
-    if function.result in (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN):
+    if function.result in _FLAG_KINDS or (function.needs_result and name not in guesses.results):
         _guess_flag(operations, name, function)
     if function.needs_result and name not in guesses.results:
         guesses.questions.append(f"Which field is the result of {name}? None was recognised.")

@@ -1,0 +1,171 @@
+"""Drafts of mappings. `benchmarks/detection` measures them on many more shapes."""
+
+import ast
+import json
+import random
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from command import dscheck
+from dscheck import read, verify
+
+START = datetime(2026, 3, 2, 9, tzinfo=UTC)
+
+
+def simulate(*, is_stale):
+    """Return the calls of three clients on two keys, in the order of completion. Times are microseconds."""
+    chance, clocks, calls = random.Random(1), [0, 300, 700], []
+    for _ in range(45):
+        client = clocks.index(min(clocks))
+        start, took = clocks[client] + chance.randrange(100, 900), chance.randrange(3_000, 20_000)
+        clocks[client] = start + took
+        verb, key = chance.choice(["get", "put"]), chance.choice("ab")
+        calls.append({"client": client, "verb": verb, "key": key, "start": start, "took": took})
+    written = {"a": [], "b": []}
+    for number, call in enumerate(sorted(calls, key=lambda call: call["start"] + call["took"] / 2)):
+        values = written[call["key"]]
+        values += [1000 + 7 * number] if call["verb"] == "put" else []
+        call["value"] = values[-1] if values else None
+    calls.sort(key=lambda call: call["start"] + call["took"])
+    if is_stale:
+        last = next(call for call in reversed(calls) if call["verb"] == "get")
+        last["value"] = written[last["key"]][0]
+    return calls
+
+
+def date(microseconds):
+    return (START + timedelta(microseconds=microseconds)).isoformat(timespec="microseconds")
+
+
+def as_json_line(call, **fields):
+    named = {"what": f"store.{call['verb'].title()}", "thing": call["key"], "stuff": call["value"]}
+    return json.dumps({"level": "info", "worker": call["client"], **named, **fields})
+
+
+def as_access_log(call):
+    status = 200 if call["value"] else 404
+    request = f'"{call["verb"].upper()} /kv/{call["key"]} HTTP/1.1" {status}'
+    start = int(START.timestamp()) * 10**6 + call["start"]
+    return f'10.0.0.{call["client"]} - {request} {start} {call["took"]} "{call["value"] or "-"}"'
+
+
+def as_events(calls):
+    events = []
+    for number, call in enumerate(calls):
+        argument, result = (call["value"], None) if call["verb"] == "put" else (None, call["value"])
+        request = {"dir": "sent", "rid": f"r{number}", "op": call["verb"], "key": call["key"], "v": argument}
+        events.append({"at": date(call["start"]), **request})
+        events.append(
+            {"at": date(call["start"] + call["took"]), "dir": "received", "rid": f"r{number}", "v": result}
+        )
+    return "\n".join(map(json.dumps, sorted(events, key=lambda event: event["at"])))
+
+
+def lines(format_call):
+    return lambda calls: "\n".join(map(format_call, calls))
+
+
+def with_end_in_us(call):
+    return as_json_line(call, time=date(call["start"] + call["took"]), elapsed=call["took"])
+
+
+SHAPES = {
+    "the end, and microseconds": lines(with_end_in_us),
+    "the start, and seconds": lines(
+        lambda c: as_json_line(c, time=date(c["start"]), elapsed=c["took"] / 1e6)
+    ),
+    "the time in a prefix": lines(
+        lambda c: f"{date(c['start'])} INFO {as_json_line(c, took=str(c['took']) + 'us')}"
+    ),
+    "words without names": lines(as_access_log),
+    "JSON in the strings of one value": lambda calls: json.dumps(
+        {"next": None, "events": [{"message": with_end_in_us(call)} for call in calls]}
+    ),
+    "events": as_events,
+}
+
+
+def draft(folder, text):
+    log, code = folder / "service.log", folder / "draft.py"
+    log.write_text(text + "\n")
+    result = dscheck("verify", log, "--draft-mapping", code)
+    assert result.exit_code == 0, result.output
+    return log, code, result.output
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+@pytest.mark.parametrize("shape", SHAPES)
+def test_an_unedited_draft_gives_the_right_verdict(tmp_path, shape, is_stale):
+    log, code, _ = draft(tmp_path, SHAPES[shape](simulate(is_stale=is_stale)))
+    result = verify(log, mapping=code)
+    assert result.exit_code == int(is_stale), f"{code.read_text()}\n{result}"
+    assert len(result.history) == 45
+
+
+def test_the_questions_are_printed_and_are_comments(tmp_path):
+    _, code, output = draft(tmp_path, SHAPES["the end, and microseconds"](simulate(is_stale=False)))
+    for question in ("Is time the end of an operation?", "Is elapsed in us?", "Is thing the key"):
+        assert question in output
+        assert f"# - {question}" in code.read_text()
+    assert "# Not read: level." in code.read_text()
+
+
+def test_a_tied_field_that_the_draft_does_not_read_is_a_question_and_a_doubt(tmp_path):
+    def with_condition(call):
+        condition = {"if_match": "*"} if call["verb"] == "put" else {}
+        return as_json_line(call, time=date(call["start"]), took_us=call["took"], **condition)
+
+    log, code, output = draft(tmp_path, lines(with_condition)(simulate(is_stale=False)))
+    assert "if_match" in output
+    assert verify(log, mapping=code).exit_code == 3
+
+
+def test_an_operation_that_the_sample_did_not_show_is_not_passed_over(tmp_path):
+    calls = simulate(is_stale=False)
+    log, code, _ = draft(tmp_path, lines(with_end_in_us)(calls))
+    with log.open("a") as file:
+        file.write('{"what": "started"}\n' + with_end_in_us({**calls[-1], "verb": "truncate"}) + "\n")
+    result = dscheck("verify", log, "--mapping", code)
+    assert (result.exit_code, "line 47: the mapping does not know" in result.output) == (4, True)
+
+
+def test_text_of_the_log_stays_text_in_the_draft(tmp_path):
+    hostile = ["'''\"\"\"\nraise SystemExit(9)\n#", "{1/0}\\", "import", "record", "é\u2028\x00"]
+
+    def with_hostile_names(call):
+        inner = json.loads(with_end_in_us(call)) | {"status": hostile[call["client"]]}
+        for name in hostile:
+            inner = {name: inner, name + "!": name}
+        return json.dumps(inner)
+
+    log, code, _ = draft(tmp_path, lines(with_hostile_names)(simulate(is_stale=False)))
+    assert not [
+        node for node in ast.walk(ast.parse(code.read_text())) if isinstance(node, ast.Raise | ast.Div)
+    ]
+    assert len(read(log, mapping=code)) == 45
+
+
+@pytest.mark.parametrize(
+    "text", ["just some words", "a,b\n1,2", '{"a": {"b": []}}', "[[1], [2, 3]]", "x=1 y=2"]
+)
+def test_a_log_without_operations_gets_a_draft_that_gives_no_verdict(tmp_path, text):
+    log, code, output = draft(tmp_path, text)
+    assert "Which field is the function" in output
+    assert dscheck("verify", log, "--mapping", code).exit_code == 4
+
+
+def test_a_draft_replaces_no_file(tmp_path):
+    log, code, _ = draft(tmp_path, lines(with_end_in_us)(simulate(is_stale=False)))
+    code.write_text("# edited\n")
+    assert dscheck("verify", log, "--draft-mapping", code).exit_code == 2
+    assert dscheck("verify", log, "--draft-mapping", log).exit_code == 2
+    assert code.read_text() == "# edited\n"
+    assert "def read_record" in dscheck("stats", log, "--draft-mapping", "-").stdout
+
+
+@pytest.mark.parametrize("shape", ["the end, and microseconds", "words without names"])
+def test_a_refusal_points_to_the_draft(tmp_path, shape):
+    (tmp_path / "service.log").write_text(SHAPES[shape](simulate(is_stale=False)) + "\n")
+    result = dscheck("verify", tmp_path / "service.log")
+    assert (result.exit_code, "--draft-mapping" in result.output) == (4, True), result.output
