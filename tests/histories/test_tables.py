@@ -320,6 +320,7 @@ def test_operations_on_keys_need_the_key(tmp_path: Path) -> None:
     history = read_json_rows(tmp_path, {**put, "item": "x", "value": 1}, columns="key=item")
     assert rows(history)[0].key == "x"
     assert len(read_json_rows(tmp_path, {**put, "value": 1})) == 1, "no column could be the key"
+    assert len(read_json_rows(tmp_path, {"client": 1, "op": "put", "value": 1, "took_ms": 2})) == 1
 
 
 def test_result_column_may_be_the_outcome(tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ from dscheck.common.formatting import join_with_and
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
 from dscheck.histories.formats.columns.functions import MARKERS, returns_value
+from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.row_kinds import RowKind
 from dscheck.histories.formats.columns.statuses import BINARY, lookup_status, split_words
 from dscheck.histories.formats.columns.table import COLUMNS_FIX, Table
@@ -118,6 +119,7 @@ def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
 
 
 def _iter_key_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
+    unused = [column for column in unused if "duration" not in assign_roles([column.header], {}).columns]
     needing_keys = declared_functions("kv").keys() - _list_functions(_KEYLESS_TYPES)
     functions = sorted(name for name, one in table.calls.declared.items() if one.name in needing_keys)
     arguments = table.fields["argument"].non_integers if functions and table.has("argument") else ()
