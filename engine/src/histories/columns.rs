@@ -30,6 +30,8 @@ pub struct Columns {
     pub return_time: Vec<i64>,
     pub begin_stamp: Vec<i64>,
     pub commit_stamp: Vec<i64>,
+    /// The lines of the invocations that are marked as final reads.
+    pub final_lines: Vec<i64>,
     /// Row i owns the micro-operations `micro_ends[i - 1]..micro_ends[i]`. Empty if there are no
     /// transactions.
     pub micro_ends: Vec<i64>,

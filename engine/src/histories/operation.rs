@@ -72,6 +72,8 @@ pub(super) struct Fields<'a> {
     /// An unknown field, and the known one that it resembles.
     misspelt: Option<(String, &'static str)>,
     nemesis: bool,
+    /// Whether the operation is marked as a final read.
+    is_final: Option<bool>,
 }
 
 impl Fields<'_> {
@@ -186,6 +188,16 @@ fn parse_field<'a, S: Syntax>(
             event => std::mem::replace(&mut fields.event, event.map(|(event, _)| event)).is_some(),
         },
         "detail" => parse_field_value::<S>(text, pool, &mut fields.detail).map(|_| false)?,
+        "final" if options.strict => {
+            let is_final = match source_text::<S>(text, pool)? {
+                "true" => true,
+                "false" | "null" => false,
+                other => {
+                    return Err(ReadError::at(begin, format!("final must be true or false, not {other:.24}")));
+                }
+            };
+            fields.is_final.replace(is_final).is_some()
+        }
         "dscheck" | "error" | "node" | "comment" => {
             fields.header |= name == "dscheck" && options.strict;
             if !options.strict {
@@ -355,6 +367,14 @@ fn record_fields<S: Syntax>(
     let kind = fields.kind.unwrap_or("");
     if fields.nemesis || matches!(kind, "begin" | "end" | "note") {
         return record_note::<S>(text, recorder, fields, line);
+    }
+    if fields.is_final == Some(true) {
+        if fields.is_return() {
+            return Err(
+                ReadError::line(line, "a completion is marked as final").fix("mark only the invocation")
+            );
+        }
+        recorder.columns.final_lines.push(line as i64);
     }
     let name = fields.function.as_deref();
     if let Some(raw) = name.filter(|raw| fields.is_function_raw && options.vocabulary.function(raw).is_none())

@@ -147,7 +147,7 @@ impl Reader {
             let mut columns = stream.recorder.finish()?;
             let skipped = std::mem::take(&mut columns.skipped);
             if let Some(sample) = sample {
-                columns = Columns { warnings: columns.warnings, ..sample };
+                columns = Columns { warnings: columns.warnings, final_lines: columns.final_lines, ..sample };
             }
             let paired = jepsen && split_keys(&mut columns, is_tagged, declared)?;
             let mut is_set = false;
@@ -197,6 +197,7 @@ pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'
         ("return_time", columns.return_time),
         ("begin_stamp", columns.begin_stamp),
         ("commit_stamp", columns.commit_stamp),
+        ("final_lines", columns.final_lines),
         ("micro_ends", columns.micro_ends),
         ("micro_key", columns.micro_key),
         ("micro_value", columns.micro_value),
