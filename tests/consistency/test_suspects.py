@@ -8,8 +8,9 @@ import pytest
 
 from dscheck import Verdict, verify
 from dscheck.histories.building import Builder
-from dscheck.histories.history import History, Suspect, select_rows
+from dscheck.histories.history import FAIL, History, Suspect, select_rows
 from dscheck.histories.merging import merge_histories
+from dscheck.histories.writing import write
 
 
 def stale_reads(*keys: str, transactions: bool = False) -> History:
@@ -38,6 +39,7 @@ def test_a_violation_on_a_suspected_key_is_undecided(transactions: bool) -> None
     for keys in (["x"], []):
         result = verify(suspecting(history, *keys))
         assert result.verdict is Verdict.UNDECIDED
+        assert result.sentence().endswith("may be due to the unused column nx")
         assert "may be due to the unused column nx; use a mapping" in str(result)
 
 
@@ -70,3 +72,21 @@ def test_selected_rows_keep_their_steps_and_marks() -> None:
     selected = select_rows(replace(history, final=np.arange(6) == 5), np.array([1, 5]))
     assert [selected.operation(row).micro for row in (0, 1)] == [(("w", "x", 2),), (("r", "z", 2),)]
     assert np.array_equal(selected.final, [False, True])
+
+
+def test_a_violation_stands_only_if_the_suspected_reading_has_one_too() -> None:
+    history = stale_reads("x")
+
+    def check(failed_row: int) -> Verdict:
+        outcome = np.where(np.arange(len(history)) == failed_row, np.uint8(FAIL), history.outcome)
+        suspect = Suspect("the column flag", "", frozenset(), lambda: replace(history, outcome=outcome))
+        return verify(replace(history, suspects=(suspect,))).verdict
+
+    assert (check(1), check(3)) == (Verdict.UNDECIDED, Verdict.VIOLATED)
+
+
+@pytest.mark.parametrize("disk", [None, "partitions"])
+@pytest.mark.parametrize(("key", "verdict"), [("x", Verdict.UNDECIDED), ("z", Verdict.VIOLATED)])
+def test_suspects_survive_saving(key: str, verdict: Verdict, disk: str | None, tmp_path: Path) -> None:
+    write(suspecting(stale_reads("x"), key), tmp_path / "run.jsonl")
+    assert verify(tmp_path / "run.jsonl", disk=disk and tmp_path / disk).verdict is verdict

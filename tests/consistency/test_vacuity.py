@@ -224,3 +224,29 @@ def test_a_read_after_a_timed_out_write_tests_it_only_if_it_observes_it(observed
     result = verify(save_history(tmp_path, operations))
     assert result.verdict is verdict
     assert result or result.sentence().endswith("no read succeeded after a confirmed write of its key")
+
+
+@pytest.mark.parametrize("disk", [None, "partitions"])
+@pytest.mark.parametrize(
+    ("operations", "reason"),
+    [
+        ([op("generate"), op("generate")], "no id was read"),
+        ([op("put"), op("get")], "all values are empty"),
+        ([op("write", ""), op("read", None, "")], "all values are empty"),
+    ],
+)
+def test_a_history_without_values_is_undecided(operations, reason, disk, tmp_path):
+    file, disk = save_history(tmp_path, operations), disk and tmp_path / disk
+    assert verify(file, disk=disk).sentence() == f"run.jsonl is undecided: nothing was tested: {reason}"
+    assert verify(file, disk=disk, allow_vacuous=True)
+
+
+def test_transactions_without_values_are_undecided(tmp_path):
+    file = save_history(tmp_path, [op([["w", "x", None]]), op([["r", "x", None]])])
+    assert verify(file).sentence().endswith("all values are empty")
+
+
+def test_operations_that_need_no_values_hold(tmp_path):
+    assert verify(save_history(tmp_path, [op("acquire"), op("release")]))
+    assert verify(save_history(tmp_path, [op("delete"), op("get")]))
+    assert verify(save_history(tmp_path, [op("write"), op("read")], initial=1))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -25,11 +26,13 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.databases import DATABASES, list_names
 from dscheck.consistency.datatypes import TRANSACTIONS
+from dscheck.consistency.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.levels import NAMES, resolve
 from dscheck.consistency.out_of_core.plan import LEVEL
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import run
+from dscheck.histories.formats.encoding import from_json, parse_fraction
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 _check: Final = partial(option, "Checks")
@@ -60,6 +63,21 @@ def _complete_levels(_: click.Context, __: click.Parameter, prefix: str) -> list
     return [CompletionItem(name) for name in names if name.startswith(prefix)]
 
 
+def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> Any:
+    if text in (None, UNKNOWN_INITIAL):
+        return text
+    try:
+        value = from_json(json.loads(str(text), parse_float=parse_fraction))
+    except (ValueError, RecursionError) as error:
+        examples = """0, '"gold"' or '[1, 2]'"""
+        raise click.BadParameter(f"{text!r} is neither unknown nor JSON, such as {examples}") from error
+    if value in (None, UNKNOWN_INITIAL):
+        raise click.BadParameter(
+            f"for the value {text}, use --model with it, as in register:initial={value!r}"
+        )
+    return value
+
+
 _CHECK_OPTIONS = (
     _check(
         "--model",
@@ -73,6 +91,12 @@ _CHECK_OPTIONS = (
         shell_complete=_complete_levels,
         help="Check only this level, such as linearizable or postgres:repeatable-read; repeatable.  "
         "[default: all applicable levels]",
+    ),
+    _check(
+        "--initial",
+        metavar="VALUE",
+        callback=_parse_initial,
+        help="Initial value of every key, as JSON; or unknown, for a log that begins in mid-run.",
     ),
     _check(
         "--levels",
@@ -130,6 +154,7 @@ def verify(
     request = Request(
         model=model,
         consistency=consistency,
+        initial=options.pop("initial"),
         time=time,
         memory=memory,
         disk=disk,

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from typing import Final
 
 import numpy as np
@@ -15,9 +14,11 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.clock_resolution import needs_real_time
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
 from dscheck.consistency.implications import Implications, propagate_verdicts
+from dscheck.consistency.interpretation import final_reads
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.isolation import check as isolation
@@ -39,22 +40,22 @@ from dscheck.consistency.levels import (
 )
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.explanations import add_initial_value_advice
+from dscheck.consistency.replication import availability
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions import check as sessions
 from dscheck.consistency.sessions.accesses import CAS, READS, WRITES
 from dscheck.consistency.sessions.sets import check as sets
 from dscheck.consistency.sessions.units import undecided_if_unit_suspect
+from dscheck.consistency.unknown_initial import search as unknown_initial
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 
 _REGISTERS: Final = ("register", "cas-register", "kv")
 """The data types to which session guarantees and staleness apply."""
-
-
-def _needs_real_time(level: str) -> bool:
-    return level == "strict-serializable" or (
-        level.startswith("strong-") and not level.startswith("strong-session-")
-    )
+_LEVELS_OF_FINAL_READS: Final = {
+    "counter": "convergent",
+    **dict.fromkeys(deliveries.DATATYPES, "at-least-once"),
+}
 
 
 class HistoryChecks:
@@ -95,7 +96,17 @@ class HistoryChecks:
 
     def check(self) -> list[LevelResult]:
         """Check the requested levels, or else all that the history can decide."""
-        return self._check_levels(self.requested) if self.requested else self._check_all()
+        if self.requested:
+            return self._check_levels(self.requested)
+        results = self._check_all()
+        if self.history.final is not None and not self.history.ordered_in_time:
+            # without real time, the default level lets a final read come before any write
+            level = _LEVELS_OF_FINAL_READS.get(self.datatype, "eventual")
+            with suppress(DscheckError):  # it does not apply to the data type
+                results += (
+                    [] if level in (one.level for one in results) else self._check_levels([resolve(level)])
+                )
+        return results
 
     def _check_all(self) -> list[LevelResult]:
         """Check every level that the history can decide at reasonable cost, strongest first."""
@@ -137,7 +148,7 @@ class HistoryChecks:
         timed = self.history.ordered_in_time
         claimed = timestamps.LEVELS if isolation.has_usable_timestamps(self.history) else ()
         names = [*LEVELS, *claimed]
-        return [name for name in names if timed or not _needs_real_time(name)]
+        return [name for name in names if timed or not needs_real_time(name)]
 
     def _check_levels(self, requested: Sequence[tuple[str, Family]]) -> list[LevelResult]:
         if self.datatype == "log":
@@ -184,7 +195,9 @@ class HistoryChecks:
         used = self._mark_used(family)
         if (left_out := mark_left_out(self.history, used)) is not None:
             self.left_out = left_out if self.left_out is None else self.left_out | left_out
-        return check_with_ignored(self.history, used, names, partial(self._run_checker, family))
+        return check_with_ignored(
+            self.history, used, names, lambda history, levels: self._run(family, history, levels)
+        )
 
     def _mark_used(self, family: Family) -> npt.NDArray[np.bool_]:
         """Return the operations that the family's checker either checks or rejects."""
@@ -197,6 +210,24 @@ class HistoryChecks:
         if family is Family.TRANSACTIONS:
             return history.calls(*SPECIFICATIONS["bank"].functions)
         return np.ones(len(history), np.bool_)
+
+    def _run(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
+        """Run a family's checker with what is known of the beginning and of the end of the history."""
+        has_marks_only = history.final is not None and not history.ordered_in_time and self.datatype != "log"
+        if has_marks_only and (late := [name for name in names if name in final_reads.LEVELS]):
+            others = [name for name in names if name not in late]
+            results = self._run(family, final_reads.place_last(history), late)
+            results += self._run(family, history, others) if others else []
+            return sorted(results, key=lambda result: names.index(result.level))
+        has_prelude = names[0] == "linearizable" and history.micro is None
+        is_independent = all(name.startswith(availability.LEVEL) for name in names)
+        if not self._state.decisions.is_initial_unknown or has_prelude or is_independent:
+            return self._run_checker(family, history, names)
+
+        def run_known(state: Interpretation, levels: Sequence[str]) -> list[LevelResult]:
+            return HistoryChecks(state, self._budget)._run_checker(family, state.history, levels)
+
+        return unknown_initial.check(replace(self._state, history=history), family, names, run_known)
 
     def _run_checker(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
         match family:

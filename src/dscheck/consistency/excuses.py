@@ -28,7 +28,11 @@ def excuse_violations(state: Interpretation, results: list[LevelResult], check: 
     """
     is_accepted = state.recorded.account.allow_vacuous
     state = replace(state, excuses={}) if is_accepted else state
-    on_keys = [suspect for suspect in state.recorded.suspects if suspect.reading is None]
+    on_keys = [
+        suspect
+        for suspect in state.recorded.suspects
+        if suspect.reading is None and suspect.keys != frozenset()
+    ]
     causes: dict[str, str] = {}
     if (state.excuses or on_keys) and (violated := _select_violated(results)):
         rest = _without_excused(state, on_keys)
@@ -63,7 +67,7 @@ def _select_violated(results: Iterable[LevelResult]) -> dict[str, LevelResult]:
 
 def _without_excused(state: Interpretation, suspects: Sequence[Suspect]) -> Interpretation | None:
     """Return the history in which nothing happens on the excused keys; None if nothing else is left."""
-    history, specification = state.recorded, state.decisions.specification
+    history = state.recorded
     if not (state.excuses or suspects):
         return state
     if any(suspect.keys is None for suspect in suspects):
@@ -75,7 +79,7 @@ def _without_excused(state: Interpretation, suspects: Sequence[Suspect]) -> Inte
         micro = history.micro.select(~(np.isin(history.micro.key, keys) | is_scan))
         excused = np.where(np.diff(history.micro.offsets) > 0, np.diff(micro.offsets) == 0, excused)
         state = state.change(lambda one: replace(one, micro=micro))
-    elif specification is None or not specification.keyed:
+    elif not state.decisions.is_keyed:
         return None
     return None if excused.all() else state.without(excused)
 

@@ -3,17 +3,51 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
-from dscheck.histories.history import FAIL, OK, READ, History
+from dscheck.common.option_names import format_option
+from dscheck.histories.history import APPEND, DELETE, FAIL, OK, READ, WRITE, History
 from dscheck.histories.values import NIL, Codes, Values
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
 from dscheck.specifications.specification import Call, Specification, format_literal
+
+UNKNOWN_INITIAL: Final = "unknown"
+"""The value of the option `initial` with which each key may have had any value."""
+_WITH_UNKNOWN: Final = ("register", "cas-register", "kv", "counter", "set")
+
+
+def supports_unknown_initial(history: History, specification: Specification | None, datatype: str) -> bool:
+    """Whether some level of the history can be checked without knowing its initial values."""
+    if is_own(specification):
+        return False
+    if history.micro is None:
+        return datatype in _WITH_UNKNOWN
+    kinds = history.micro.kinds
+    return datatype != "set" and (kinds <= {READ, WRITE, DELETE} or kinds <= {READ, APPEND})
+
+
+def check_initial_option(
+    history: History, specification: Specification | None, datatype: str, initial: Any
+) -> None:
+    """Raise DscheckError if the option `initial` would have no effect on the data type."""
+    is_unknown, option = same(initial, UNKNOWN_INITIAL), format_option("initial")
+    if is_unknown and not supports_unknown_initial(history, specification, datatype):
+        raise DscheckError(
+            f"{history.name} has operations on a {datatype}, but initial values can be unknown only for the "
+            f"built-in {', '.join(_WITH_UNKNOWN)}, and for transactions on either registers or lists: "
+            f"leave {option} out, and check a log that begins with a known state"
+        )
+    if is_own(specification):
+        raise DscheckError(f"the initial state of {datatype} is in its method initial(): leave {option} out")
+    used = history.hints.get("initial") if specification is None else specification.beginning
+    if not same(used, None if is_unknown else initial):
+        problem = "has no initial value" if used is None else f"has the initial value {format_literal(used)}"
+        raise DscheckError(f"this {datatype} {problem}, so {option} has no effect: leave it out")
 
 
 def apply_initial_value(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:

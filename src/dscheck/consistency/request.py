@@ -18,6 +18,7 @@ class Request:
 
     model: str | Specification | None = None
     consistency: Sequence[str] = ()
+    initial: Any = None
     time: float | None = None
     memory: int | None = None
     disk: Source | None = None

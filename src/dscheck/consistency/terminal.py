@@ -11,6 +11,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency import databases
 from dscheck.consistency.anomaly_groups import AnomalyGroup, group_anomalies
+from dscheck.consistency.excuses import EXCUSED
 from dscheck.consistency.isolation.levels import BASES, LEVELS, VARIANTS, get_level_name
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.operation_formatting import format_location, format_value
@@ -56,10 +57,18 @@ def format_headline(result: Verification) -> str:
             # the first level may still hold
             verb = "is not" if result.requested_levels[0] in violated else "violates"
             return f"{name} {verb} {join_with_and(violated)}"
+        case _ if excuse := _find_excuse(result):
+            return f"{name} is undecided: {excuse}"
         case _ if result.account.obstacle:
             return f"{name} is undecided: {result.account.obstacle}"
         case _:
             return f"{name} is undecided: the check could not determine whether it is {requested}"
+
+
+def _find_excuse(result: Verification) -> str:
+    """Return what could explain the violation of a requested level, without the remedy."""
+    texts = (entry.covered for entry in result.level_results if entry.level in result.requested_levels)
+    return next((text[text.index(EXCUSED) :].partition("; ")[0] for text in texts if EXCUSED in text), "")
 
 
 def format_report(result: Verification) -> Iterator[Line]:
@@ -79,7 +88,8 @@ def _format_parts(result: Verification) -> Iterator[Line]:
     if groups:
         yield Line("plain", "")
     yield from result.account.lines()
-    if groups or not result.account.obstacle:  # otherwise every level is undecided for that reason
+    # otherwise the obstacle makes every level undecided
+    if groups or _find_excuse(result) or not result.account.obstacle:
         yield Line("plain", "")
         yield from _format_levels(result)
     if not result.account.strict:  # otherwise they are among the doubts

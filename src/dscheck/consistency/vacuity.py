@@ -12,27 +12,39 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Doubt, Exercise, Guess
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.acknowledgements import RESULT_KINDS, ResultKind
 from dscheck.consistency.deliveries.records import are_steps
+from dscheck.consistency.groups import number_groups, reduce_groups
+from dscheck.consistency.interpretation.extras import build_call
+from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import LevelResult
-from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, SCAN, History
+from dscheck.histories.history import (
+    ADD,
+    APPEND,
+    FAIL,
+    INCREMENT,
+    INFO,
+    NEVER,
+    OK,
+    READ,
+    SCAN,
+    WRITE,
+    History,
+)
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.catalogue import SPECIFICATIONS
-from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
+from dscheck.specifications.functions import Effect, ResultKind
+from dscheck.specifications.meanings import declared_functions
+from dscheck.specifications.specification import REFUSED, OneOf, Specification
 
 Rows = npt.NDArray[np.bool_]
 Check = Callable[[Rows], Iterable[LevelResult]]
 """Checks the history as if these operations had failed."""
 
-_WRITES: Final = (
-    *("write", "cas", "put", "append", "add", "inc", "dec", "add_and_get", "get_and_add", "zadd", "zincrby"),
-    *("enqueue", "insert", "push", "push_front", "push_back", "send", "transfer", "pay", "acquire"),
-)
-"""The functions of the built-in data types that add data for others to observe."""
 _SAMPLE_RADIUS: Final = 500
 """The number of operations on each side of a history's midpoint that are examined first."""
 _MAX_ROLLBACK_TRIALS: Final = 100
 _REMEDY: Final = "find out why the operations failed or timed out, and record again"
+_VALUES_REMEDY: Final = "record each argument and result; in a table, check which columns were read as those"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,6 +59,15 @@ class Activity:
 
     If so, the fields below are irrelevant and may be unset.
     """
+
+    has_values: bool = False
+    """Whether an initial value, a stored argument or an observed result is not empty."""
+    has_storing_call: bool = False
+    has_observing_call: bool = False
+    has_id_call: bool = False
+    """Whether a successful call must return a new value, and takes none."""
+    constrains_initial: bool = False
+    """Whether a read can be wrong whatever the initial value was. It is measured only if that is unknown."""
 
     # For built-in data types:
     has_successful_read: bool = False
@@ -67,10 +88,19 @@ class Activity:
         united = {name: getattr(self, name) | getattr(other, name) for name in names}
         return Activity(successes=self.successes + other.successes, **united)
 
-    def list_doubts(self, datatype: str, specification: Specification | None) -> tuple[Doubt, ...]:
+    def list_doubts(self, decisions: Decisions) -> tuple[Doubt, ...]:
         """Return a doubt if nothing was tested."""
-        reason = self._find_vacuity(datatype, specification)
-        return (Doubt(f"nothing was tested: {reason}", _REMEDY),) if reason else ()
+        if reason := self._find_vacuity(decisions.datatype, decisions.specification):
+            return (Doubt(f"nothing was tested: {reason}", _REMEDY),)
+        if not self.has_values and self.has_id_call:
+            return (Doubt("nothing was tested: no id was read", _VALUES_REMEDY),)
+        if not self.has_values and self.has_storing_call and self.has_observing_call:
+            return (Doubt("nothing was tested: all values are empty", _VALUES_REMEDY),)
+        if decisions.is_initial_unknown and not self.constrains_initial:
+            return (
+                Doubt("nothing was tested: some initial value explains any result", "check a longer log"),
+            )
+        return ()
 
     def _find_vacuity(self, datatype: str, specification: Specification | None) -> str:
         if not self.has_failures:
@@ -100,8 +130,7 @@ class Activity:
 
 def build_account(
     history: History,
-    datatype: str,
-    specification: Specification | None = None,
+    decisions: Decisions,
     check: Check = lambda _: (),
     left_out: Rows | None = None,
 ) -> Account:
@@ -112,22 +141,20 @@ def build_account(
         left_out: the operations that the checker lists as left out; they are not counted here.
     """
     parts = count_outcomes(history, left_out)
-    doubts: tuple[Doubt, ...] = ()
+    activity = _measure_values(history, decisions)
     if history.outcome.any():  # not all are OK
-        doubts = measure_activity(history, datatype, specification, check, left_out).list_doubts(
-            datatype, specification
-        )
-    guesses = (Guess("format", history.format, "--format"), Guess("model", datatype, "--model"))
+        activity = measure_activity(history, decisions, check, left_out)
+    guesses = (Guess("format", history.format, "--format"), Guess("model", decisions.datatype, "--model"))
     counted = Account(
         exercised=(
             Exercise("operation" if history.micro is None else "transaction", sum(parts.values()), parts),
         ),
-        untested=doubts,
+        untested=activity.list_doubts(decisions),
     )
     own = history.account
     if len(history.functions) == 1:  # a recorder's counts for the only function would repeat the total
         own = replace(own, exercised=tuple(exercise for exercise in own.exercised if exercise.parts != parts))
-    return Account(guesses=guesses[1:] if history.format == "built" else guesses) + own + counted
+    return Account(guesses=guesses[1:] if history.format in ("built", "mapping") else guesses) + own + counted
 
 
 def count_outcomes(history: History, left_out: Rows | None = None) -> dict[str, int]:
@@ -139,8 +166,7 @@ def count_outcomes(history: History, left_out: Rows | None = None) -> dict[str, 
 
 def measure_activity(
     history: History,
-    datatype: str,
-    specification: Specification | None,
+    decisions: Decisions,
     check: Check,
     left_out: Rows | None = None,
 ) -> Activity:
@@ -150,6 +176,8 @@ def measure_activity(
     )
     if not len(history):
         return counts
+    counts += _measure_values(history, decisions)
+    datatype, specification = decisions.datatype, decisions.specification
     if specification is not None and _is_custom(datatype, specification):
         return counts + _measure_functions(history, specification, check)
     return counts + _measure_accesses(history, datatype, check, left_out)
@@ -161,6 +189,48 @@ def measure_cut(partition: History) -> Activity:
     Only a read that timed out can be pending there, and it may follow the next partition's first write.
     """
     return Activity(has_read_after_write=bool((partition.outcome == INFO).any()))
+
+
+def _measure_values(history: History, decisions: Decisions) -> Activity:
+    """Measure whether the operations carry data. A user's data type has to declare its functions for that."""
+    ok, empty = history.outcome == OK, [NIL, history.values.code("")]
+    if (micro := history.micro) is not None:
+        stored = micro.value[np.isin(micro.kind, (WRITE, APPEND, ADD, INCREMENT))]
+        observed = micro.value[np.isin(micro.kind, (READ, SCAN)) & np.repeat(ok, np.diff(micro.offsets))]
+        has_id_call = False
+    else:
+        declared = declared_functions(decisions.specification or decisions.datatype).values()
+        stored = history.argument[history.calls(*(one.name for one in declared if one.needs_argument))]
+        observed = history.result[history.calls(*(one.name for one in declared if one.needs_result)) & ok]
+        sources = (one.name for one in declared if one.result is ResultKind.VALUE and one.value_is_result)
+        has_id_call = bool((history.calls(*sources) & ok).any())
+    has_values = not (np.isin(stored, empty).all() and np.isin(observed, empty).all())
+    return Activity(
+        has_values=has_values or (history.hints.get("initial") is not None and not has_id_call),
+        has_storing_call=len(stored) > 0,
+        has_observing_call=len(observed) > 0,
+        has_id_call=has_id_call,
+        constrains_initial=decisions.is_initial_unknown and _constrains_initial(history, decisions.datatype),
+    )
+
+
+def _constrains_initial(history: History, datatype: str) -> bool:
+    """Whether some key is read twice, or after a write. An update of a counter leaves its value open."""
+    if not len(history):
+        return False
+    accesses = _list_accesses(history, datatype, slice(0, len(history)), None)
+    ok, key = history.outcome[accesses.row] == OK, number_groups(accesses.key)
+    if datatype == "counter":
+        reads = ok & (accesses.reads | (history.result != NIL))
+        return bool(np.bincount(key[reads]).max(initial=0) > 1)
+    reporting = (
+        one.name for one in declared_functions(datatype).values() if one.result is ResultKind.CHANGED
+    )
+    shows_change = (history.calls(*reporting) & (history.result != NIL))[accesses.row]
+    reads, updates = ok & (accesses.reads | shows_change), ok & (accesses.writes | ~accesses.reads)
+    first_end = reduce_groups(np.minimum, history.returned[accesses.row[updates]], key[updates], at=key)
+    follows = first_end < (history.invoked[accesses.row] if history.ordered_in_time else NEVER)
+    return bool(np.bincount(key[reads]).max(initial=0) > 1 or (reads & follows).any())
 
 
 def _is_custom(datatype: str, specification: Specification) -> bool:
@@ -258,14 +328,6 @@ def _tests_a_rollback(history: History, specification: Specification) -> bool:
     return False
 
 
-def build_call(history: History, row: int, specification: Specification) -> Call:
-    """Return an operation in the form that `step` takes."""
-    operation = history.operation(row)
-    result = operation.result if operation.outcome == "ok" else UNKNOWN
-    process = operation.process if specification.knows_processes else None
-    return Call(operation.function, operation.argument, result, process)
-
-
 def _were_observed(history: History, writes: Rows, check: Check) -> bool:
     """Whether some of these writes timed out, and the other operations cannot be explained without them."""
     unknown = writes & (history.outcome == INFO)
@@ -293,7 +355,8 @@ def _list_accesses(history: History, datatype: str, part: slice, left_out: Rows 
         reads = (kind == READ) | (kind == SCAN)
         return _Accesses(np.repeat(rows, np.diff(offsets)), np.where(kind == SCAN, NIL, key), reads, ~reads)
     rows = rows if left_out is None else rows[~left_out[part]]
-    kinds = (_list_acknowledged_functions(history, datatype), _WRITES, ("txn",))
+    adding = [one.name for one in declared_functions(datatype).values() if one.effect is Effect.WRITE]
+    kinds = (_list_acknowledged_functions(history, datatype), adding, ("txn",))
     silent, writes, batches = (np.isin(history.functions, names)[history.function[rows]] for names in kinds)
     reads = ~silent
     for index in np.flatnonzero(batches).tolist() if datatype == "log" else ():
@@ -309,12 +372,9 @@ def _list_acknowledged_functions(history: History, datatype: str) -> list[str]:
         return [name for name in history.functions if name not in ("poll", "read", "txn")]
     if datatype == "bank":
         return ["transfer"]
-    kinds = RESULT_KINDS.get(datatype, {})
-    names = [
-        name
-        for name in history.functions
-        if kinds.get(name) in (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
-    ]
+    silent = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
+    declared = [one.name for one in declared_functions(datatype).values() if one.result in silent]
+    names = [name for name in history.functions if name in declared]
     if len(names) < len(history.functions):
         return names
     # a counter's adds may return its value

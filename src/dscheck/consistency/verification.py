@@ -15,6 +15,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.common.version import version
 from dscheck.consistency import terminal
+from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import LevelResult, mark_unchecked, merge_accounts, undecided_if_holds
 from dscheck.consistency.levels import list_implied, resolve
 from dscheck.consistency.vacuity import build_account
@@ -74,7 +75,7 @@ class Verification(Outcome):
     def __post_init__(self) -> None:
         """Let the account decide each level at which the checkers found no violation."""
         if not self.account.exercised and not self.abort_reason:
-            derived = build_account(self.history, self.datatype) + self.account
+            derived = build_account(self.history, Decisions(datatype=self.datatype)) + self.account
             object.__setattr__(self, "account", derived)
         warnings = Account(warnings=(*list_other_warnings(self.history), *self.warnings))
         object.__setattr__(self, "account", merge_accounts(self.account, self.level_results) + warnings)

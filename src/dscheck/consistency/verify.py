@@ -20,6 +20,7 @@ from dscheck.consistency import databases
 from dscheck.consistency.alternative_readings import clear_doubts
 from dscheck.consistency.call_forms import CallForm, check_in_form, detect_call_form
 from dscheck.consistency.checks import HistoryChecks
+from dscheck.consistency.clock_resolution import qualify_by_resolution
 from dscheck.consistency.excuses import excuse_violations
 from dscheck.consistency.implications import propagate_verdicts
 from dscheck.consistency.interpretation.passes import Interpretation, interpret
@@ -36,6 +37,7 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.out_of_core.verify import verify_out_of_core
 from dscheck.consistency.request import Request
 from dscheck.consistency.terminal import MEASURING_LEVELS
+from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.vacuity import build_account
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.histories.history import History
@@ -54,6 +56,7 @@ def verify(
     *,
     model: str | Specification | None = None,
     consistency: Sequence[str] = (),
+    initial: Any = None,
     time: float | None = None,
     memory: int | None = None,
     disk: Source | None = None,
@@ -77,6 +80,9 @@ def verify(
             linearizability. For transactions every level is checked, and the verdict is about the strongest
             one that the history can decide: strict serializability if it records real time. By default, a
             violation of any other checked level also counts. A Maelstrom run has the levels of its workload.
+        initial: the value of every key before the history began, in place of the one that the input declares.
+            With "unknown", for a log that begins in mid-run, a level holds if it does for some initial value
+            of each key.
         time: the time limit in seconds. Levels that are not decided by then are undecided.
         memory: the memory limit of the process in bytes; by default its current use plus 80 % of the
             available memory.
@@ -104,6 +110,7 @@ def verify(
     request = Request(
         model=model,
         consistency=consistency,
+        initial=initial,
         time=time,
         memory=memory,
         disk=disk,
@@ -152,9 +159,8 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
             results = checks.check()
     except ABORT_EXCEPTIONS as error:
         return _build_unchecked(history, request, error)
-    results = excuse_violations(state, results, checks.check_variant)
-    datatype, specification = state.decisions.datatype, state.decisions.specification
-    account = build_account(state.recorded, datatype, specification, checks.check_without, checks.left_out)
+    results = add_advice(state, excuse_violations(state, results, checks.check_variant))
+    account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
     account, results = clear_doubts(account, state, results, checks.check_variant)
     return _build_result(state, checks, results, account)
 
@@ -164,12 +170,15 @@ def _build_result(
 ) -> Verification:
     decisions, implications = state.decisions, checks.implications
     results = propagate_verdicts(results, implications)
+    levels = tuple(name for name, _ in checks.requested)
+    levels = levels or _choose_verdict_levels(checks.choose_default_level()[0], results)
+    if decisions.needs_order:
+        results = qualify_by_resolution(state.history, results, levels, is_keyed=decisions.is_keyed)
     satisfied = (result.level for result in results if result.verdict is Verdict.HOLDS and not result.vacuous)
     return Verification(
         history=state.recorded,
         datatype=decisions.specification.name if decisions.specification else decisions.datatype,
-        requested_levels=tuple(name for name, _ in checks.requested)
-        or _choose_verdict_levels(checks.choose_default_level()[0], results),
+        requested_levels=levels,
         level_results=tuple(results),
         strongest_satisfied=select_strongest(
             (level for level in satisfied if level not in MEASURING_LEVELS), implications

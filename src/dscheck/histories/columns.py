@@ -108,6 +108,7 @@ def build_history(
         micro=extract_micro(columns),
         begin_stamp=_as_int64(columns["begin_stamp"]) if columns["begin_stamp"] else None,
         commit_stamp=_as_int64(columns["commit_stamp"]) if columns["commit_stamp"] else None,
+        final=mark_lines(_as_int64(columns["line"]), _as_int64(columns.get("final_lines", memoryview(b"")))),
         events=events,
         name=path.name,
         format=format,
@@ -124,6 +125,12 @@ def build_history(
     ]
     history.hints.update({"partial": True} if unparsed else {})
     return with_account(history, left_out=left_out, warn=bool(unparsed))
+
+
+def mark_lines(lines: npt.NDArray[np.int64], marked: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_] | None:
+    """Return which of the lines are marked; None if none is."""
+    mask = np.isin(lines, marked) if len(marked) else None
+    return mask if mask is not None and mask.any() else None
 
 
 def extract_values(columns: Columns) -> Values:

@@ -56,18 +56,10 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     )
     account = sum((history.account for history in histories), Account())
     ordered = tuple(sorted(events, key=lambda event: event.begin))
-    suspects = tuple(suspect for history in histories for suspect in _recode_suspects(history, merged))
+    exported = (suspect.export(history.values) for history in histories for suspect in history.suspects)
+    suspects = tuple(Suspect.restore(one, merged.values) for one in exported)
     merged = replace(merged, events=ordered, hints=hints, account=account, suspects=suspects)
     return unpack_lines(merged, paths)
-
-
-def _recode_suspects(history: History, merged: History) -> Iterator[Suspect]:
-    """Yield the history's suspects, with the codes that their keys have in the merged history."""
-    for suspect in history.suspects:
-        keys = frozenset(merged.values.code(history.values.value(key)) for key in suspect.keys or ())
-        yield Suspect(
-            suspect.cause, suspect.remedy, None if suspect.keys is None or suspect.reading else keys
-        )
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:

@@ -12,13 +12,20 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import Partitioner, cut_records, restore_records
-from dscheck.histories.columns import Columns, as_history_errors, build_history, create_reader, extract_notes
+from dscheck.histories.columns import (
+    Columns,
+    as_history_errors,
+    build_history,
+    create_reader,
+    extract_notes,
+    mark_lines,
+)
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
 from dscheck.histories.files import CHUNK_BYTES
 from dscheck.histories.formats.draining import expand_drains
 from dscheck.histories.function_table import FUNCTION_TABLE
-from dscheck.histories.history import History
+from dscheck.histories.history import History, Suspect
 from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
 from dscheck.histories.size_limits import size_limits
@@ -40,6 +47,9 @@ class PartitionMetadata:
     conventions: Mapping[str, bool]
     tables: bytes
     """The engine's serialised function names and fault records."""
+    final_lines: npt.NDArray[np.int64]
+    suspects: Sequence[Any]
+    """As `Suspect.export` returns them."""
 
     def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.int64]]:
         """Decode a partition.
@@ -50,6 +60,8 @@ class PartitionMetadata:
         """
         columns = restore_records(self.tables, records, FUNCTION_TABLE, **self.conventions)
         history = build_history(columns, path=Path(self.name), format=self.format, hints=dict(self.hints))
+        suspects = tuple(Suspect.restore(one, history.values) for one in self.suspects)
+        history = replace(history, final=mark_lines(history.line, self.final_lines), suspects=suspects)
         notes = extract_notes(columns, history.values)
         back_to_back = history.line[np.frombuffer(columns["back_to_back"], np.bool_)]  # drains add rows
         if self.conventions["jepsen"]:
@@ -122,7 +134,13 @@ class PartitionedHistory:
         self.sample: History = replace(sample, account=account, other_readings=None)
         """A few operations of each kind: enough to detect the data type of the whole history."""
         self.metadata = PartitionMetadata(
-            sample.name, sample.format, self.sample.hints, self._conventions, self._tables
+            sample.name,
+            sample.format,
+            self.sample.hints,
+            self._conventions,
+            self._tables,
+            self._final_lines,
+            [suspect.export(sample.values) for suspect in sample.suspects],
         )
         self.too_large: list[int] = []
         """One input line for each key that `partitions` dropped, wholly or from some point on, as too large.
@@ -149,6 +167,7 @@ class PartitionedHistory:
                 writer.distribute(reader.drain())
             columns = reader.finish()
         rest, self._tables, self.operations, self.has_ties = columns["drained"]
+        self._final_lines = np.array(columns.get("final_lines", memoryview(b"")), np.int64)
         # ties are broken by line number, and here all operations may be on one line
         if jepsen and self.has_ties:
             raise HistoryError(

@@ -99,11 +99,13 @@ class QueueChecker:
         return unmatched
 
     def _find_final_empty_take(self, takes: Codes) -> int | None:
-        """Return the last removal that found the queue empty, unless a later one found an element."""
+        """Return the last removal that found the queue empty, if it is marked or none follows."""
         history = self._history
         empty = takes[history.result[takes] == NIL]
         if not len(empty):
             return None
+        if history.final is not None and len(marked := empty[history.final[empty]]):
+            return int(marked[history.invoked[marked].argmax()])
         last = int(empty[history.invoked[empty].argmax()])
         return None if (history.invoked[np.setdiff1d(takes, empty)] > history.returned[last]).any() else last
 

@@ -8,24 +8,28 @@ from dataclasses import replace
 from typing import Final
 
 from dscheck.consistency.queue_status import drop_status_calls, find_cleared_keys
-from dscheck.consistency.vacuity import build_call
 from dscheck.histories.history import History
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
 from dscheck.histories.options import Excuse, without_options
 from dscheck.histories.watched_calls import iter_watched, with_all_arguments
 from dscheck.specifications.catalogue import is_own
-from dscheck.specifications.specification import REFUSED, Specification
+from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, Specification
 
 _UNLIKELY_RESULT: Final = "a result that no call returns"
 
 
 def leave_out_extras(
-    history: History, model: str | Specification | None, *, all_arguments: bool = False
+    history: History,
+    model: str | Specification | None,
+    *,
+    all_arguments: bool = False,
+    is_mid_run: bool = False,
 ) -> tuple[History, dict[int, Excuse]]:
     """Return the rest of the history, and by the code of a key, what could explain a violation on it.
 
     Args:
         all_arguments: keep the options of watched calls, as a part of their argument.
+        is_mid_run: whether keys may exist before their first write.
     """
     functions = model.functions if isinstance(model, Specification) else ()
     excuses: dict[int, Excuse] = {}
@@ -38,7 +42,9 @@ def leave_out_extras(
             history = replace(with_all_arguments(history), watched=None)
         else:
             history, excuses = without_options(
-                history, starts_empty=_starts_empty(history, model), is_built_in=not is_own(model)
+                history,
+                starts_empty=not is_mid_run and _starts_empty(history, model),
+                is_built_in=not is_own(model),
             )
     kept = drop_status_calls(history, functions)
     if kept is not history and "empty" not in functions:
@@ -46,6 +52,14 @@ def leave_out_extras(
             find_cleared_keys(history), Excuse("a call of empty, which may clear the queue")
         )
     return kept, excuses
+
+
+def build_call(history: History, row: int, specification: Specification) -> Call:
+    """Return an operation in the form that `step` takes."""
+    operation = history.operation(row)
+    result = operation.result if operation.outcome == "ok" else UNKNOWN
+    process = operation.process if specification.knows_processes else None
+    return Call(operation.function, operation.argument, result, process)
 
 
 def _restore_method_names(history: History, specified: Sequence[str]) -> History:

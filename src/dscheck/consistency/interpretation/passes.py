@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -17,19 +17,25 @@ import numpy.typing as npt
 from dscheck.common.account import Account
 from dscheck.consistency import datatypes, workloads
 from dscheck.consistency.acknowledgements import normalise_results, warn_of_untaken_element
+from dscheck.consistency.counter_results import mark_updates_with_results
 from dscheck.consistency.function_names import canonicalise_functions, rename_functions
 from dscheck.consistency.implicit_keys import infer_keys
-from dscheck.consistency.initial_values import apply_initial_value
+from dscheck.consistency.initial_values import UNKNOWN_INITIAL, apply_initial_value, check_initial_option
+from dscheck.consistency.interpretation import final_reads
 from dscheck.consistency.interpretation.extras import leave_out_extras
 from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.locks import warn_of_foreign_release
 from dscheck.consistency.request import Request
+from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.options import Excuse
 from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.equality import same
+from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
 _CHECKED_BY_NAME: Final = ("log", "total-queue", "bank")
+_ANY_INITIAL: Final = "each key may have had any initial value"
 _WITH_ISOLATION: Final = (*datatypes.TRANSACTIONS, "set")
 
 
@@ -39,6 +45,8 @@ class Decisions:
 
     model: str | Specification | None = None
     """The data type that the user named."""
+    initial: Any = None
+    """The user's initial value for all keys, or UNKNOWN_INITIAL."""
     all_arguments: bool = False
     """Whether the options of watched calls are a part of their argument."""
     names: Mapping[str, str] | None = None
@@ -55,6 +63,20 @@ class Decisions:
     """Whether neither the user nor the input names the data type."""
     account: Account = field(default_factory=Account)
     """The user's choice of which doubts count, and the guesses behind the levels."""
+
+    @property
+    def is_initial_unknown(self) -> bool:
+        return same(self.initial, UNKNOWN_INITIAL)
+
+    @property
+    def is_keyed(self) -> bool:
+        """Whether the keys of operations are independent objects."""
+        return self.specification is not None and self.specification.keyed
+
+    @property
+    def needs_order(self) -> bool:
+        """Whether the order of operations matters; ids are unique or not in any order."""
+        return self.datatype != "unique-ids"
 
     def apply_to(self, history: History) -> Interpretation:
         """Interpret a history in line with these decisions, and make those that are still open."""
@@ -92,11 +114,13 @@ Pass = Callable[[Interpretation], Interpretation]
 
 def interpret(history: History, request: Request, *, all_arguments: bool = False) -> Interpretation:
     """Run all passes. Raises DscheckError if no data type fits, or if the operations do not fit theirs."""
+    is_unknown = same(request.initial, UNKNOWN_INITIAL)
     given = Decisions(
         model=request.model,
+        initial=None if request.initial is None else from_json(to_json(request.initial)),
         all_arguments=all_arguments,
         levels=tuple(request.consistency),
-        account=request.account,
+        account=request.account + Account(assumptions=(_ANY_INITIAL,) if is_unknown else ()),
     )
     return given.apply_to(history)
 
@@ -117,9 +141,24 @@ def _run(passes: Iterable[Pass], interpretation: Interpretation) -> Interpretati
     return interpretation
 
 
+def _declare_initial(state: Interpretation) -> Interpretation:
+    """Replace the initial value that the input declares with the user's."""
+    decisions, history = state.decisions, state.history
+    if decisions.initial is None:
+        return state
+    hints = {**history.hints, "initial": None if decisions.is_initial_unknown else decisions.initial}
+    guesses = tuple(guess for guess in history.account.guesses if guess.name != "initial")
+    return state.change(lambda one: replace(one, hints=hints, account=replace(one.account, guesses=guesses)))
+
+
 def _leave_out_extras(state: Interpretation) -> Interpretation:
     decisions = state.decisions
-    history, excuses = leave_out_extras(state.history, decisions.model, all_arguments=decisions.all_arguments)
+    history, excuses = leave_out_extras(
+        state.history,
+        decisions.model,
+        all_arguments=decisions.all_arguments,
+        is_mid_run=decisions.is_initial_unknown,
+    )
     return replace(state, history=history, recorded=history, excuses=excuses)
 
 
@@ -172,6 +211,27 @@ def _name_for_checks(model: Specification) -> str:
     return f"user-defined {model.name}" if is_namesake else model.name
 
 
+def _check_options(state: Interpretation) -> Interpretation:
+    """Reject an initial value or a final read that does not fit the data type."""
+    history, decisions = state.history, state.decisions
+    if decisions.initial is not None:
+        check_initial_option(history, decisions.specification, decisions.datatype, decisions.initial)
+    final_reads.check_marks(history, decisions.specification)
+    return state
+
+
+def _normalise_results(state: Interpretation) -> Interpretation:
+    """A counter with an unknown initial value can reach any number, so all may be its values."""
+    history, decisions = state.history, state.decisions
+    if decisions.is_initial_unknown and decisions.datatype == "counter":
+        rows = mark_updates_with_results(history)
+        is_count = np.isin(history.result, (0, 1)) | (history.result == history.argument)
+        results = np.unique(history.result[rows]).tolist()
+        if not is_count[rows].all() and all(is_number(history.values.value(code)) for code in results):
+            return state
+    return _for_specification(normalise_results)(state)
+
+
 def _for_specification(step: Callable[[History, Specification], tuple[History, tuple[str, ...]]]) -> Pass:
     """Make a pass of a function that returns a changed history and warnings. Transactions skip it."""
 
@@ -198,8 +258,16 @@ _VALUE_PASSES: Final = (
     _for_specification(infer_keys),
     _check_shapes,
     _for_specification(apply_initial_value),
-    _for_specification(normalise_results),
+    _normalise_results,
     _for_specification(_warn_of_mistakes),
 )
 """The passes that change only `history`, and leave `recorded` as it is."""
-PASSES: Final = (_leave_out_extras, _name_functions, _choose_levels, _choose_datatype, *_VALUE_PASSES)
+PASSES: Final = (
+    _declare_initial,
+    _leave_out_extras,
+    _name_functions,
+    _choose_levels,
+    _choose_datatype,
+    _check_options,
+    *_VALUE_PASSES,
+)

@@ -13,6 +13,7 @@ invocation, or never, even if its process went on to other operations.
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
@@ -35,6 +36,7 @@ from dscheck.consistency.linearizability import positions, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.consistency.locks import suggest_reentrant_lock
+from dscheck.consistency.unknown_initial import prelude
 from dscheck.histories.history import History
 from dscheck.specifications.counter import Counter
 from dscheck.specifications.lock import ReentrantLock
@@ -86,9 +88,18 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
         history = convert_to_operations(history)
     positions.validate_positions(history)
     budget = Budget(limits)
-    result = _run_checker(history, specification, level, limits)
+
+    def run(reading: History) -> LevelResult:
+        if not state.decisions.is_initial_unknown:
+            return _run_checker(reading, specification, level, budget.remaining())
+        assert level == "linearizable", "other levels need a search for the initial values"
+        return prelude.check(
+            reading, specification, lambda *extended: _run_checker(*extended, level, budget.remaining())
+        )
+
+    result = run(history)
     if result.verdict is Verdict.VIOLATED:
-        result, reading_warnings = _recheck_other_readings(result, history, specification, budget)
+        result, reading_warnings = _recheck_other_readings(result, history, specification, run)
         warnings += reading_warnings
         witness_rows = [anomaly.witness.operations for anomaly in result.anomalies]
         if state.decisions.is_guessed and any(
@@ -100,11 +111,11 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
 
 
 def _recheck_other_readings(
-    result: LevelResult, history: History, specification: Specification, budget: Budget
+    result: LevelResult, history: History, specification: Specification, run: Callable[[History], LevelResult]
 ) -> tuple[LevelResult, tuple[str, ...]]:
     """Recheck a violation under other meanings of the results; return the final result and any warnings."""
     if (lenient := treat_true_as_acknowledgement(history, specification)) is not None:
-        return _run_checker(lenient[0], specification, result.level, budget.remaining()), lenient[1]
+        return run(lenient[0]), lenient[1]
     if type(specification) is not Counter or not mark_updates_with_results(history).any():
         return result, ()
     readings = [(treat_as_previous_values(history), "are read as the counter's previous value")]
@@ -113,7 +124,7 @@ def _recheck_other_readings(
             (drop_update_results(history), "are not checked, as they may be revisions of the store")
         )
     for reading, note in readings:
-        other = _run_checker(reading, specification, result.level, budget.remaining())
+        other = run(reading)
         if other.verdict is not Verdict.VIOLATED:
             return other, (f"the results of updates {note}",)
     return result, (NEW_VALUE_WARNING,)

@@ -21,6 +21,7 @@ from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency import databases
+from dscheck.consistency.clock_resolution import Resolution
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -166,6 +167,8 @@ class _Aggregator:
 
     def build_verification(self, seconds: float) -> Verification:
         result = replace(self._merge_results(), seconds=seconds)
+        if self.plan.decisions.needs_order:
+            result = sum((one.resolution for one in self.results), Resolution()).qualify(result)
         results = (result, *self._report_availability())
         witness = self.first_violation.witness if self.first_violation else None
         decisions = self.plan.decisions
@@ -197,10 +200,9 @@ class _Aggregator:
 
     def _merge_accounts(self) -> Account:
         """Sum over the partitions. Vacuity is decided for the whole history, as it is in memory."""
-        datatype, specification = self.plan.decisions.datatype, self.plan.specification
-        sample_account = build_account(self.partitioned.sample, datatype, specification)
+        sample_account = build_account(self.partitioned.sample, self.plan.decisions)
         activity = sum((result.activity for result in self.results), Activity())
-        untested = activity.list_doubts(datatype, specification)
+        untested = activity.list_doubts(self.plan.decisions)
         outcomes = self._count_outcomes()
         return replace(
             sample_account,

@@ -14,6 +14,7 @@ from dscheck.common.option_names import OptionFormatter, format_keyword, use_for
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.alternative_readings import clear_doubts
 from dscheck.consistency.call_forms import CallForm, detect_call_form
+from dscheck.consistency.clock_resolution import Resolution, measure_resolution
 from dscheck.consistency.excuses import excuse_violations
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
@@ -28,6 +29,7 @@ from dscheck.consistency.out_of_core.plan import (
     PartitionPlan,
     refuse,
 )
+from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.vacuity import Activity, count_outcomes, measure_activity, measure_cut
 from dscheck.histories.formats.maelstrom import infer_workload
 from dscheck.histories.history import History
@@ -54,6 +56,7 @@ class PartitionResult(NamedTuple):
     outcomes: dict[str, int]
     """The number of operations, by outcome."""
     activity: Activity
+    resolution: Resolution
     continues: bool
     witness: Partition | None
     """The partition, to which the anomalies' rows refer; None if there are no anomalies."""
@@ -80,11 +83,9 @@ def _check(task: PartitionTask) -> PartitionResult:
     if result.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
         [by_line] = check(state.change(lambda one: _break_ties_by_line(one, back_to_back)))
         result = undecided_if_holds(result, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
-    [result] = excuse_violations(state, [result], check)
+    [result] = add_advice(state, excuse_violations(state, [result], check))
     _, [result] = clear_doubts(Account(), state, [result], check)
-    activity = measure_activity(
-        history, plan.decisions.datatype, plan.specification, lambda rows: check(state.without(rows))
-    )
+    activity = measure_activity(history, plan.decisions, lambda rows: check(state.without(rows)))
     if partition.is_continued:
         activity += measure_cut(history)
     evict_table(plan.specification)
@@ -96,6 +97,7 @@ def _check(task: PartitionTask) -> PartitionResult:
         result,
         count_outcomes(history),
         activity,
+        measure_resolution(history, is_keyed=True, is_cut=partition.continues or partition.is_continued),
         partition.continues,
         partition if result.anomalies else None,
     )

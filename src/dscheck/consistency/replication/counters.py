@@ -8,13 +8,15 @@ from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any, Final
 
+import numpy as np
+
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
 from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads
 from dscheck.consistency.sessions.findings import Finding
-from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.history import FAIL, History
 from dscheck.specifications.numbers import is_number
 
 _MAX_SUMS: Final = 1 << 21
@@ -58,9 +60,19 @@ def check_convergence(history: History, objects: Iterable[list[int]]) -> Finding
     for rows in objects:
         final = list_final_reads(history, rows, is_read)
         has_final |= bool(final)
-        totals = _add_up(history, [row for row in rows if not is_read[row] and history.outcome[row] != FAIL])
-        possible, (least, greatest) = totals.enumerate() if final else None, totals.bounds
+        updates = np.array(
+            [row for row in rows if not is_read[row] and history.outcome[row] != FAIL], np.int64
+        )
+        known: dict[tuple[int, int], tuple[_Totals, set[int] | None]] = {}
         for row in final:
+            # only a marked read can overlap or precede an acknowledged update
+            begun = updates[history.invoked[updates] < history.returned[row]]
+            progress = len(begun), int((history.returned[begun] < history.invoked[row]).sum())
+            if progress not in known:
+                totals = _add_up(history, begun.tolist(), row)
+                known[progress] = totals, totals.enumerate()
+            totals, possible = known[progress]
+            least, greatest = totals.bounds
             result = history.values.value(int(history.result[row]))
             value = _to_integer(0 if result is None else result)
             if value is None or not least <= value <= greatest or (possible and value not in possible):
@@ -80,7 +92,7 @@ def _to_integer(value: Any) -> int | None:
     return exact.numerator if exact is not None and exact.denominator == 1 else None
 
 
-def _add_up(history: History, updates: Sequence[int]) -> _Totals:
+def _add_up(history: History, updates: Sequence[int], read: int) -> _Totals:
     def require_integer(value: Any, row: int) -> int:
         if (integer := _to_integer(value)) is None:
             raise DscheckError(
@@ -94,7 +106,7 @@ def _add_up(history: History, updates: Sequence[int]) -> _Totals:
         argument = history.values.value(int(history.argument[row]))
         amount = require_integer(1 if argument is None else argument, row)
         amount *= -1 if history.functions[history.function[row]] == "dec" else 1
-        if history.outcome[row] == OK:
+        if history.returned[row] < history.invoked[read]:
             acknowledged += amount
         else:
             optional.append(amount)

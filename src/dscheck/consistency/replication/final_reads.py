@@ -10,13 +10,21 @@ from dscheck.histories.history import FAIL, OK, History
 NO_FINAL_READ: Final = "no process ended with a successful read after the last update"
 
 
+def list_marked(history: History, rows: list[int]) -> list[int]:
+    """Return those of the rows that are marked as final reads."""
+    return [] if history.final is None else [row for row in rows if history.final[row]]
+
+
 def list_final_reads(history: History, rows: list[int], is_read: Rows) -> list[int]:
     """Return the final reads among the rows of one object.
 
-    A final read is the last operation of its process, succeeds, and begins after every acknowledged update
-    has completed and every indeterminate one has begun.
+    They are the successful reads that are marked as final. If the object has no mark, a final read is the
+    last operation of its process, succeeds, and begins after every acknowledged update has completed and
+    every indeterminate one has begun.
     """
     outcome = history.outcome
+    if marked := list_marked(history, rows):
+        return [row for row in marked if outcome[row] == OK]
     ends = (
         history.returned[row] if outcome[row] == OK else history.invoked[row]
         for row in rows

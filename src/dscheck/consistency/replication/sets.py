@@ -14,7 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
-from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads
+from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads, list_marked
 from dscheck.consistency.sessions.findings import Finding
 from dscheck.consistency.vacuity import Rows
 from dscheck.histories.history import FAIL, OK, History
@@ -37,6 +37,8 @@ class GrowOnlySet:
         self.history = history
         self.final_reads = list_final_reads(history, rows, is_read)
         self.reads = [row for row in rows if is_read[row] and history.outcome[row] == OK]
+        self.last_reads = self.final_reads if list_marked(history, rows) else self.reads[-1:]
+        """The reads that show whether an element was lost."""
         self._initial = {history.values.code(element) for element in history.hints.get("initial") or ()}
         self._adds = [row for row in rows if not is_read[row]]
         self._first_adds = {int(history.argument[row]): row for row in reversed(self._adds)}
@@ -78,7 +80,7 @@ class GrowOnlySet:
     def count_unconfirmed(self) -> int:
         """Count the acknowledged elements that the last read lacks, but began too early to require."""
         acknowledged = set(self.history.argument[self._acknowledged].tolist())
-        return len(acknowledged - self.get_elements(self.reads[-1]) if self.reads else acknowledged)
+        return len(acknowledged - self.get_elements(self.last_reads[-1]) if self.last_reads else acknowledged)
 
     def find_missing(self, read: int, which: str) -> Iterator[_Occurrence]:
         """Yield an occurrence if a read lacks elements that were known before it began."""
@@ -150,8 +152,8 @@ def check_convergence(sets: Sequence[GrowOnlySet]) -> Finding:
 
 
 def check_loss(sets: Sequence[GrowOnlySet]) -> Finding:
-    """Check that the successful read that began last has every element that was known by then."""
-    last_reads = [(one, one.reads[-1]) for one in sets if one.reads]
+    """Check that the successful read that began last, or each marked one, has all known elements."""
+    last_reads = [(one, read) for one in sets for read in one.last_reads]
     occurrences = (occurrence for one, read in last_reads for occurrence in one.find_missing(read, "last"))
     is_tested = any(one.has_added_element(read) for one, read in last_reads)
     return _summarise(sets, occurrences, None if is_tested else "no last read returned an added element")

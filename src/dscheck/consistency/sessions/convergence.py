@@ -3,7 +3,7 @@
 A finite history cannot refute "eventually". So `eventual` holds if the history ends in agreement: for every
 key that was read after its last write completed, the last reads of all processes return the same version,
 which can be the final one. Otherwise it is undecided. `eventual:t=5s` sets a deadline: all reads that begin
-more than 5 s after the last write of their key must agree.
+more than 5 s after the last write of their key must agree. So must the reads that are marked as final.
 
 A version can be final unless the known version order has a later one. This excludes the initial version of a
 key that was written, and a write that its own session overwrote. Real time is ignored, because a
@@ -54,6 +54,8 @@ def check_level(
     late_reads = np.flatnonzero(
         (source != -2) & (begin > quiescent_at + (level.time or 0)) & (quiescent_at >= 0)
     )
+    if history.final is not None and level.time is None:
+        late_reads = late_reads[history.final[columns["row"][origin[late_reads]]]]
     if not len(late_reads):
         after = f"more than {format_span(level.time)} after" if level.time else "after"
         return Finding(doubt=f"no key was read {after} its last write")
@@ -61,7 +63,7 @@ def check_level(
     is_last_of_key = np.append(np.diff(key[late_reads]) != 0, True)
     final = late_reads[is_last_of_key][np.searchsorted(key[late_reads][is_last_of_key], key[late_reads])]
     disagrees = source[late_reads] != source[final]
-    if level.time is None:
+    if level.time is None and history.final is None:
         order = np.lexsort((begin[late_reads], columns["session"][origin[late_reads]], key[late_reads]))
         sessions = columns["session"][origin[late_reads]][order].astype(np.int64)
         last = np.append((np.diff(sessions) != 0) | (np.diff(key[late_reads][order]) != 0), True)
@@ -153,7 +155,7 @@ def _report_not_converged(
     everyday: str,
     measures: dict[str, int],
 ) -> Finding:
-    if level.time is None:
+    if level.time is None and explainer.accesses.history.final is None:
         return Finding(doubt=f"the history ends before the reads converge: {sentence}", measures=measures)
     delay = f"more than {format_span(level.time)} " if level.time else ""
     witness = explainer.build_witness(shown, delay + sentence)

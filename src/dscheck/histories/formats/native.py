@@ -25,7 +25,12 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import pair_marked_faults
 from dscheck.histories.formats.encoding import format_json, from_json
 from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
-from dscheck.histories.formats.native_header import list_header_warnings, parse_stored_account, read_header
+from dscheck.histories.formats.native_header import (
+    list_header_warnings,
+    parse_stored_account,
+    parse_stored_suspects,
+    read_header,
+)
 from dscheck.histories.formats.native_writing import HINTS, write
 from dscheck.histories.history import History
 from dscheck.histories.lazy_values import BOOL, BYTES
@@ -99,6 +104,7 @@ def read(
     hints: dict[str, Any] = {name: from_json(fields[name]) for name in HINTS if name in fields}
     hints |= from_json(fields.get("hints", {}))
     hints.pop("account", None)
+    suspects = parse_stored_suspects(hints.pop("suspects", ()), values, path)
     if columns["is_set"]:
         hints.setdefault("datatype", "set")
     warnings = list_header_warnings(fields)
@@ -113,7 +119,9 @@ def read(
         values=values,
         ordered_in_time=fields.get("ordered_in_time", True),
     )
-    history = replace(history, account=parse_stored_account(fields, path) + history.account)
+    history = replace(
+        history, account=parse_stored_account(fields, path) + history.account, suspects=suspects
+    )
     history = with_watched(history, scanner.select(history.line) if scanner else {})
     is_cut = truncated and not ends_early and columns["ends_in_line"]
     cut = count_omission(int(is_cut), "line", "the last one is incomplete: the recorder was killed")

@@ -15,6 +15,8 @@ from dscheck.histories.files import read_chunks
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native_writing import VERSION
+from dscheck.histories.history import Suspect
+from dscheck.histories.values import Values
 
 DATATYPES: Final = (
     *("register", "cas-register", "multi-register", "rw-register", "kv", "key-value", "counter", "bank"),
@@ -39,7 +41,7 @@ _FIELDS: Final[dict[str, type]] = {
 }
 _HINTS: Final = (
     *("datatype", "initial", "order", "capacity", "rate"),
-    *("total", "negative_balances", "partial", "notes", "account"),
+    *("total", "negative_balances", "partial", "notes", "account", "suspects"),
 )
 """The known keys of `hints`. `order` applies to priority queues, `capacity` and `rate` to rate limiters."""
 _MAX_HEADER_BYTES: Final = 1 << 24
@@ -72,6 +74,19 @@ def parse_stored_account(fields: dict[str, Any], path: Path) -> Account:
         return Account.from_json(fields.get("hints", {}).get("account", {}))
     except ValueError as error:
         raise HistoryError(str(error), file=path, line=1, fix="remove it from the hints") from error
+
+
+def parse_stored_suspects(stored: Any, values: Values, path: Path) -> tuple[Suspect, ...]:
+    """Return the suspects in this decoded hint. Raises HistoryError if it is malformed."""
+    suspects = []
+    for entry in stored if isinstance(stored, tuple) else [stored]:
+        match entry:
+            case (str(cause), str(remedy), tuple() | None as keys):
+                suspects.append(Suspect.restore((cause, remedy, keys), values))
+            case _:
+                problem = "the hint suspects must be a list of [cause, remedy, keys]"
+                raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
+    return tuple(suspects)
 
 
 def list_header_warnings(fields: dict[str, Any]) -> list[str]:

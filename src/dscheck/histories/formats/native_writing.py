@@ -42,6 +42,8 @@ def _build_header(history: History) -> dict[str, Any]:
     account = without_not_found(history.account)  # those reads keep their error instead
     if account.doubts or account.allow_vacuous:  # a conversion must not change the verdict
         others["account"] = replace(account, guesses=()).to_json()
+    if history.suspects:
+        others["suspects"] = [suspect.export(history.values) for suspect in history.suspects]
     if others:
         header["hints"] = others
     if history.watched is not None:
@@ -119,6 +121,8 @@ def _encode_invocation(history: History, row: int, encode: Callable[[Any], Any])
         line["txn"] = micro
     elif history.argument[row] != NIL:
         line["argument"] = encode(history.argument[row])
+    if history.final is not None and history.final[row]:
+        line["final"] = True
     if history.watched is not None and history.watched[row] and (details := history.watched[row].to_json()):
         line[FIELD] = details
     return line

@@ -215,7 +215,7 @@ def _check_convergence(sets: SetHistory, level: BoundedLevel, _budget: Budget) -
         return Finding()
     read, missing = final.incomplete[0]
     witness = sets.formatter.explain_lost(read, missing, after)
-    if level.time is None:
+    if level.time is None and history.final is None:
         return Finding(doubt=f"the history ends before the reads converge: {witness.sentence}")
     everyday = "replicas did not converge"
     return Finding((sets.build_anomaly("not converged", everyday, read.row, witness, len(final.incomplete)),))

@@ -19,7 +19,7 @@ class FinalReads:
     count: int
     """The number of reads that should contain every element."""
     incomplete: tuple[tuple[SetRead, int], ...]
-    """Those that do not, with the bits that they lack. Without a time bound, only the last reads count."""
+    """Those that do not, with the bits that they lack. Without a time bound, only the last or marked ones."""
 
 
 def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | None) -> FinalReads:
@@ -50,7 +50,9 @@ def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | 
             last_change[key], settled = max(last_change[key], int(ends[read.row])), settled | new
     deadlines = {key: end + (time or 0) for key, end in last_change.items() if end >= 0}
     final = [read for read in reads if deadlines.get(int(history.key[read.row]), NEVER) < starts[read.row]]
-    relevant = final if time is not None else _select_last_reads(changes, final)
+    if history.final is not None and time is None:
+        final = [read for read in final if history.final[read.row]]
+    relevant = final if time is not None or history.final is not None else _select_last_reads(changes, final)
     return FinalReads(
         len(final),
         tuple((read, missing) for read in relevant if (missing := read.observation.missing & settled)),

@@ -1,0 +1,144 @@
+"""Detect a clock that is too coarse to test real-time order.
+
+Operations that touch in time count as concurrent, so a coarse clock causes no false alarm. But it can hide
+every stale read. A clock is coarse if at least half of the operations end at the time at which they begin.
+It is also coarse if it orders no clients although two of them made two calls each: with exact times, one
+client's first call would precede the other's second.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Account, Doubt
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.groups import number_groups, reduce_groups
+from dscheck.consistency.level_result import LevelResult
+from dscheck.histories.history import OK, History, select_rows
+
+_SAMPLE_OPERATIONS: Final = 5_000
+
+
+@dataclass(frozen=True, slots=True)
+class Resolution:
+    """How well the clock orders the successful operations. The figures of partitions can be added up."""
+
+    operations: int = 0
+    instantaneous: int = 0
+    tied: int = 0
+    """The number that begin at the time at which an operation of another client on their object ends."""
+    orders_clients: bool = False
+    """Whether some operation precedes one of another client on the same object."""
+    has_two_sequences: bool = False
+    """Whether two clients each have several operations on the same object."""
+
+    def __add__(self, other: Resolution) -> Resolution:
+        return Resolution(
+            self.operations + other.operations,
+            self.instantaneous + other.instantaneous,
+            self.tied + other.tied,
+            self.orders_clients or other.orders_clients,
+            self.has_two_sequences or other.has_two_sequences,
+        )
+
+    @property
+    def is_coarse(self) -> bool:
+        return 0 < self.operations <= 2 * self.instantaneous
+
+    def qualify(self, result: LevelResult) -> LevelResult:
+        """Add a doubt to a level that holds if the clock orders nothing, or a warning if it orders little."""
+        if result.verdict is not Verdict.HOLDS or result.vacuous:
+            return result
+        if not self.orders_clients and (self.has_two_sequences or (self.is_coarse and self.tied)):
+            weaker = "sequentially-consistent" if result.level == "linearizable" else "serializable"
+            doubt = Doubt(
+                "real time was not tested: the clock is so coarse that it orders no operations of different "
+                "clients on one key",
+                f"record finer times, or check without them, as with {format_option('consistency', weaker)}",
+            )
+            return replace(result, account=result.account + Account(untested=(doubt,)))
+        if not self.is_coarse or 2 * self.tied <= self.operations:
+            return result
+        warning = (
+            f"the clock is so coarse that it orders only {self.operations - self.tied:,} of "
+            f"{plural(self.operations, 'operation')} fully; each of the others begins at the same time as "
+            "one of another client ends, so it may have missed that one unnoticed"
+        )
+        return replace(result, warnings=(*result.warnings, warning))
+
+
+def needs_real_time(level: str) -> bool:
+    """Whether a level requires that an operation sees those that completed before it began."""
+    is_strong = level.startswith("strong-") and not level.startswith("strong-session-")
+    return is_strong or level in ("linearizable", "strict-serializable", "bounded-staleness:k=1")
+
+
+def qualify_by_resolution(
+    history: History, results: Iterable[LevelResult], levels: Collection[str], *, is_keyed: bool
+) -> list[LevelResult]:
+    """Apply `Resolution.qualify` to those of the `levels` that need real time."""
+    timed = [level for level in levels if needs_real_time(level)]
+    if not timed:
+        return list(results)
+    resolution = measure_resolution(history, is_keyed=is_keyed)
+    return [resolution.qualify(result) if result.level in timed else result for result in results]
+
+
+def measure_resolution(history: History, *, is_keyed: bool, is_cut: bool = False) -> Resolution:
+    """Measure a history or a partition.
+
+    Args:
+        is_cut: whether it is a part of one key's operations, which real time separates from the other parts.
+    """
+    rows = np.flatnonzero(history.outcome == OK)
+    if history.invoke_time is None or not history.ordered_in_time or not len(rows):
+        return Resolution()
+    history = replace(history, micro=None, key=history.key if is_keyed else np.zeros_like(history.key))
+    counts = Resolution(len(rows), int((history.invoke_time == history.return_time)[rows].sum()))
+    if not counts.instantaneous and _orders_clients(select_rows(history, rows[:_SAMPLE_OPERATIONS])):
+        return replace(counts, orders_clients=True)  # the usual case, without sorting the history
+    done = select_rows(history, rows)
+    _, first_rows, sizes = np.unique(
+        number_groups(done.key, done.process), return_index=True, return_counts=True
+    )
+    busy_keys = done.key[first_rows[sizes > 1]]
+    return replace(
+        counts,
+        tied=_count_tied(done) if counts.instantaneous else 0,
+        orders_clients=(is_cut and len(sizes) > 1) or _orders_clients(done),
+        has_two_sequences=len(np.unique(busy_keys)) < len(busy_keys),
+    )
+
+
+def _count_tied(history: History) -> int:
+    assert history.invoke_time is not None
+    assert history.return_time is not None
+    instants = number_groups(
+        np.tile(history.key, 2), np.concatenate([history.invoke_time, history.return_time])
+    )
+    begins, ends = np.split(instants, 2)
+    # of the operations that end at the instant at which each one begins
+    last_end = reduce_groups(np.maximum, history.returned, ends, at=begins)
+    lowest = reduce_groups(np.minimum, history.process, ends, at=begins)
+    highest = reduce_groups(np.maximum, history.process, ends, at=begins)
+    has_other_client = (lowest != history.process) | (highest != history.process)
+    return int((has_other_client & (last_end > history.invoked)).sum())
+
+
+def _orders_clients(history: History) -> bool:
+    """If two clients are ordered, one such pair has the object's first completion or its last invocation."""
+    key = number_groups(history.key)
+    first_end = reduce_groups(np.minimum, history.returned, key, at=key)
+    last_begin = reduce_groups(np.maximum, history.invoked, key, at=key)
+    is_first, is_last = history.returned == first_end, history.invoked == last_begin
+    first_client = reduce_groups(np.maximum, history.process[is_first], key[is_first], at=key)
+    last_client = reduce_groups(np.maximum, history.process[is_last], key[is_last], at=key)
+    follows_first = (history.invoked > first_end) & (history.process != first_client)
+    precedes_last = (history.returned < last_begin) & (history.process != last_client)
+    return bool((follows_first | precedes_last).any())

@@ -1,0 +1,164 @@
+"""Candidates for the initial values of registers, inside and outside of transactions.
+
+The checkers take one initial value for all keys. So on each key, the chosen value is renamed to UNSEEN.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.consistency.groups import number_groups, reduce_groups
+from dscheck.consistency.sessions.accesses import CAS, READS, WRITES
+from dscheck.consistency.unknown_initial.witnesses import UNSEEN
+from dscheck.histories.history import DELETE, FAIL, NEVER, OK, READ, WRITE, History
+from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
+from dscheck.specifications.key_value import describes_key
+
+OVERWRITES: Final = WRITES - {"append"}
+"""The functions that leave a register with their argument, which is nil for a delete."""
+
+
+class Accesses(NamedTuple):
+    """Values that were observed, or that were written, as columns."""
+
+    row: npt.NDArray[np.int64]
+    key: Codes
+    value: Codes
+
+
+class Registers:
+    """Chooses for each key the code of a value. Without a choice, it is one that no operation has."""
+
+    initial: Any = UNSEEN
+
+    def __init__(self, history: History) -> None:
+        self._unseen = history.values.code(UNSEEN)
+        seen, written = list_observed(history), _list_written(history)
+        seen = Accesses(*(column[history.outcome[seen.row] == OK] for column in seen))
+        keys = np.concatenate([seen.key, written.key])
+        pair, pair_written = np.split(
+            number_groups(keys, np.concatenate([seen.value, written.value])), [len(seen.row)]
+        )
+        happened = history.outcome[written.row] != FAIL
+        begins = history.invoked[written.row[happened]]
+        first_write = reduce_groups(np.minimum, begins, pair_written[happened], at=pair)
+        is_repeat = np.bincount(pair_written)[pair_written] > 1
+        reasons = [
+            ~np.isin(pair, pair_written),
+            first_write == NEVER,
+            (history.returned[seen.row] < first_write) & history.ordered_in_time,
+            np.isin(seen.key, written.key[is_repeat]),  # otherwise, unique values make the check fast
+        ]
+        rank = np.select(reasons, range(len(reasons)), len(reasons))
+        order = np.lexsort((seen.row, rank))
+        best = order[np.unique(seen.key[order], return_index=True)[1]]
+        best = best[rank[best] < len(reasons)]
+        self.likely: dict[int, int] = dict(
+            zip(seen.key[best].tolist(), seen.value[best].tolist(), strict=True)
+        )
+        self.forced = {key: self.likely[key] for key in seen.key[reasons[0]].tolist()}
+        """A value that no operation tried to write must be the initial one."""
+
+    def list_choices(self, part: History, key: int) -> list[int]:
+        """Return the initial values of a key that make a difference to a part of the history."""
+        if key in self.forced:
+            return [self.forced[key]]
+        seen = list_observed(part)
+        return list(dict.fromkeys([self._unseen, *seen.value[seen.key == key].tolist()]))
+
+    def apply(self, history: History, chosen: Mapping[int, int]) -> History:
+        """Return the history in which UNSEEN is the initial value of every key."""
+        keys = np.array([*sorted(chosen), NEVER], np.int64)
+        values = np.array([*(chosen[key] for key in keys[:-1].tolist()), NEVER], np.int64)
+
+        def rename(key: Codes, value: Codes, mask: npt.NDArray[np.bool_]) -> Codes:
+            index = np.searchsorted(keys, key)
+            return np.where(mask & (keys[index] == key) & (values[index] == value), self._unseen, value)
+
+        argument = rename(history.key, history.argument, history.calls(*OVERWRITES))
+        swaps = _list_swaps(history)
+        old, new = (rename(history.key[swaps[0]], column, np.True_).tolist() for column in swaps[1:])
+        for row, *pair in zip(swaps[0].tolist(), old, new, strict=True):
+            if self._unseen in pair:
+                argument[row] = history.values.code(tuple(map(history.values.value, pair)))
+        functions, function = history.functions, history.function
+        if (restores := history.calls("delete") & (argument != NIL)).any():
+            functions = tuple(dict.fromkeys([*functions, "put"]))
+            function = np.where(restores, np.uint16(functions.index("put")), function)
+        micro = history.micro
+        if micro is not None:
+            is_known = (micro.kind != READ) | np.repeat(history.outcome == OK, np.diff(micro.offsets))
+            value = rename(micro.key, micro.value, is_known)
+            kind = np.where((micro.kind == DELETE) & (value != NIL), np.uint8(WRITE), micro.kind)
+            micro = replace(micro, kind=kind, value=value)
+        result = rename(history.key, _get_results(history), history.calls(*READS))
+        hints = {**history.hints, "initial": UNSEEN}
+        return replace(
+            history,
+            functions=functions,
+            function=function,
+            argument=argument,
+            result=result,
+            micro=micro,
+            hints=hints,
+        )
+
+
+def can_rename(history: History) -> bool:
+    """Whether renaming a value keeps the meaning of all operations, also if that value is nil."""
+    empty = history.values.code("")
+    may_store_empty = history.calls(CAS) | (history.argument == empty)
+    is_ambiguous = may_store_empty.any() and (history.calls("get") & (history.result == empty)).any()
+    results = np.unique(history.result[history.calls("delete")]).tolist()
+    shows_absence = any(describes_key(history.values.value(code)) for code in results)
+    return bool(history.calls(*READS, *OVERWRITES, CAS).all()) and not is_ambiguous and not shows_absence
+
+
+def list_observed(history: History) -> Accesses:
+    """Return the results of successful reads, and the old values of swaps that may have happened."""
+    reads = np.flatnonzero(history.calls(*READS) & (history.outcome == OK) & _mark_stepless(history))
+    swaps, old, _ = _list_swaps(history)
+    did_swap = (history.outcome[swaps] != FAIL) & (history.result[swaps] != history.values.code(False))
+    rows = np.concatenate([reads, swaps[did_swap]])
+    seen = Accesses(rows, history.key[rows], np.concatenate([_get_results(history)[reads], old[did_swap]]))
+    return _with_steps(history, seen, is_read=True)
+
+
+def _list_written(history: History) -> Accesses:
+    """Return the values that operations tried to write, whatever their outcome."""
+    writes = np.flatnonzero(history.calls(*OVERWRITES) & _mark_stepless(history))
+    swaps, _, new = _list_swaps(history)
+    rows = np.concatenate([writes, swaps])
+    written = Accesses(rows, history.key[rows], np.concatenate([history.argument[writes], new]))
+    return _with_steps(history, written, is_read=False)
+
+
+def _with_steps(history: History, accesses: Accesses, *, is_read: bool) -> Accesses:
+    if (micro := history.micro) is None:
+        return accesses
+    rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
+    kept = (micro.kind == READ) & (history.outcome[rows] == OK) if is_read else micro.kind != READ
+    steps = (rows[kept], micro.key[kept], micro.value[kept])
+    return Accesses(*map(np.concatenate, zip(accesses, steps, strict=True)))
+
+
+def _mark_stepless(history: History) -> npt.NDArray[np.bool_]:
+    return np.ones(len(history), np.bool_) if history.micro is None else np.diff(history.micro.offsets) == 0
+
+
+def _get_results(history: History) -> Codes:
+    """Return the results, with nil for each get of "", which means that nothing was found."""
+    return np.where(history.calls("get") & (history.result == history.values.code("")), NIL, history.result)
+
+
+def _list_swaps(history: History) -> tuple[Codes, Codes, Codes]:
+    """Return the rows of the well-formed compare-and-sets, and their old and new values."""
+    rows = np.flatnonzero(history.calls(CAS) & (history.argument >= COMPOUND) & (history.argument < ATOM))
+    pairs = ((row, *history.values.item_codes(int(history.argument[row]))) for row in rows.tolist())
+    rows, old, new = np.array([pair for pair in pairs if len(pair) == 3], np.int64).reshape(-1, 3).T
+    return rows, old, new

@@ -1,0 +1,195 @@
+"""Search for initial values under which a level holds, with the level's checker as the oracle.
+
+The likeliest values are tried first. A violation is then reduced to a *part* of the history: a few keys, and
+few of their reads. Leaving out keys or reads never causes a violation. So if the part is violated for all
+initial values of its keys, the history is too. Otherwise the values that suit the part are tried next.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import product
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.implications import implies
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.level_result import Anomaly, LevelResult, mark_unchecked, undecided_if_violated
+from dscheck.consistency.levels import IMPLICATIONS, Family
+from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.sessions.accesses import READS
+from dscheck.consistency.unknown_initial.lists import Lists
+from dscheck.consistency.unknown_initial.registers import Registers, can_rename, list_observed
+from dscheck.consistency.unknown_initial.witnesses import UNSEEN, conclude
+from dscheck.histories.history import (
+    APPEND,
+    OK,
+    READ,
+    History,
+    renumber_positions,
+    select_rows,
+)
+
+Check = Callable[[Interpretation, Sequence[str]], list[LevelResult]]
+_Choice = Mapping[int, int]
+"""The code of the initial value, by the code of the key."""
+
+_MAX_ROUNDS: Final = 20
+"""The number of checks of the whole history, for each level."""
+_MAX_CHOICES: Final = 500
+"""The number of checks of a part, in each round."""
+_GAVE_UP: Final = "it is violated for the likeliest initial values, but too many others are possible"
+
+
+def check(state: Interpretation, family: Family, levels: Sequence[str], run: Check) -> list[LevelResult]:
+    """Check levels of one family. `run` checks a history with known initial values."""
+    candidates = propose(state, family)
+    if candidates is None:
+        reason = f"for this {state.decisions.datatype}, the level needs known initial values"
+        return [mark_unchecked(level, reason) for level in levels]
+    search = _Search(state, candidates, run)
+    results = search.check(state.history, candidates.likely, levels)
+    confirmed: list[str] = []
+    for index, result in reversed(list(enumerate(results))):  # the weakest levels come last
+        if result.verdict is not Verdict.VIOLATED:
+            continue
+        if any(implies(result.level, weaker, IMPLICATIONS) for weaker in confirmed):
+            results[index] = search.explain(result, candidates.likely)
+        else:
+            results[index] = search.decide(result)
+            confirmed += [result.level] if results[index].verdict is Verdict.VIOLATED else []
+    return results
+
+
+def propose(state: Interpretation, family: Family) -> Registers | Lists | None:
+    """Return the candidates for the initial values; None unless the history is of registers or lists."""
+    history = state.history
+    if family not in (Family.OBJECTS, Family.TRANSACTIONS, Family.SESSIONS):
+        return None
+    if history.micro is None:
+        if state.decisions.datatype in ("set", "counter") or not can_rename(history):
+            return None
+    elif APPEND in history.micro.kinds or state.decisions.datatype == "list-append":
+        return None if family is Family.OBJECTS else Lists(history)
+    return Registers(history)
+
+
+@dataclass(frozen=True, slots=True)
+class _Search:
+    state: Interpretation
+    candidates: Registers | Lists
+    run: Check
+
+    def check(self, history: History, chosen: _Choice, levels: Sequence[str]) -> list[LevelResult]:
+        known, specification = self.candidates.apply(history, chosen), self.state.decisions.specification
+        if specification is not None:
+            specification = type(specification)(initial=self.candidates.initial)  # type: ignore[call-arg]
+        state = replace(self.state, history=known, recorded=known)
+        return self.run(state.decide(specification=specification, initial=None), levels)
+
+    def decide(self, result: LevelResult) -> LevelResult:
+        """Decide a level that is violated for the likeliest values."""
+        history, chosen = self.state.history, dict(self.candidates.likely)
+        earlier_keys, earlier_values = set[int](), set[int]()
+        for _ in range(_MAX_ROUNDS):
+            keys, values = self._isolate(result, chosen)
+            if keys & earlier_keys:  # a change must not bring back an earlier violation
+                keys, values = keys | earlier_keys, values | earlier_values
+            earlier_keys, earlier_values = earlier_keys | keys, earlier_values | values
+            verdict, better = self._try_choices(
+                _select_part(history, keys, values), keys, chosen, result.level
+            )
+            if verdict is Verdict.VIOLATED:
+                return self.explain(result, chosen)
+            if verdict is not Verdict.HOLDS:
+                break
+            chosen |= better
+            [result] = self.check(history, chosen, [result.level])
+            if result.verdict is not Verdict.VIOLATED:
+                return result
+        return undecided_if_violated(result, _GAVE_UP)
+
+    def _isolate(self, result: LevelResult, chosen: _Choice) -> tuple[set[int], set[int]]:
+        """Return the keys and the observed values of a small part that is violated too."""
+        history = self.state.history
+
+        def is_violated(part: History) -> bool:
+            return self.check(part, chosen, [result.level])[0].verdict is Verdict.VIOLATED
+
+        witness = select_rows(history, _list_rows(result.anomalies[0]))
+        keys = _list_keys(witness)
+        values = {*list_observed(witness).value.tolist(), *(chosen[key] for key in keys & chosen.keys())}
+        if not is_violated(part := _select_part(history, keys, values)):
+            values = set(list_observed(history).value.tolist())
+            if not is_violated(part := _select_part(history, keys, values)):
+                return _list_keys(history), values
+        for key in sorted(keys):
+            if len(keys) > 1 and is_violated(_select_part(part, keys - {key}, values)):
+                keys.remove(key)
+        return keys, values
+
+    def _try_choices(
+        self, part: History, keys: Collection[int], chosen: _Choice, level: str
+    ) -> tuple[Verdict, _Choice]:
+        """Return whether the level holds on the part for some initial values of its keys, and those."""
+        ordered, verdict = sorted(keys), Verdict.VIOLATED
+        choices = product(*(self.candidates.list_choices(part, key) for key in ordered))
+        for count, values in enumerate(choices):
+            if count == _MAX_CHOICES:
+                return Verdict.UNDECIDED, chosen
+            choice = dict(zip(ordered, values, strict=True))
+            [result] = self.check(part, choice, [level])
+            if result.verdict is Verdict.HOLDS:
+                return Verdict.HOLDS, choice
+            verdict = verdict if result.verdict is Verdict.VIOLATED else Verdict.UNDECIDED
+        return verdict, chosen
+
+    def explain(self, result: LevelResult, chosen: _Choice) -> LevelResult:
+        """Name the initial values in the witnesses."""
+        return replace(result, anomalies=tuple(self._explain(one, chosen) for one in result.anomalies))
+
+    def _explain(self, anomaly: Anomaly, chosen: _Choice) -> Anomaly:
+        history, witness = self.state.history, anomaly.witness
+        keys = sorted(_list_keys(select_rows(history, _list_rows(anomaly))) & chosen.keys())
+        texts = {key: format_value(history.values.value(chosen[key])) for key in keys}
+        texts = {key: text for key, text in texts.items() if text != UNSEEN}
+        if len(set(texts.values())) == 1:
+            [text] = set(texts.values())
+            edges = tuple(replace(one, sentence=one.sentence.replace(UNSEEN, text)) for one in witness.edges)
+            witness = replace(witness, sentence=witness.sentence.replace(UNSEEN, text), edges=edges)
+        starts = ", ".join(
+            f"{format_value(history.values.value(key))} = {text}" for key, text in texts.items()
+        )
+        details = (
+            (*witness.details, f"the initial values are taken to be {starts}") if starts else witness.details
+        )
+        return replace(anomaly, witness=conclude(replace(witness, details=details)))
+
+
+def _list_rows(anomaly: Anomaly) -> np.ndarray:
+    shown = (edge.shown_by for edge in anomaly.witness.edges if edge.shown_by is not None)
+    return np.array([row for row in (*anomaly.witness.operations, *shown) if row >= 0], np.int64)
+
+
+def _list_keys(history: History) -> set[int]:
+    if history.micro is None:
+        return set(history.key.tolist())
+    return {*history.micro.key.tolist(), *history.key[np.diff(history.micro.offsets) == 0].tolist()}
+
+
+def _select_part(history: History, keys: Collection[int], values: Collection[int]) -> History:
+    """Return the writes of these keys, and their successful reads of these values."""
+    seen, micro = list_observed(history), history.micro
+    kept = np.isin(history.key, list(keys)) & ~history.calls(*READS)
+    kept[seen.row[np.isin(seen.key, list(keys)) & np.isin(seen.value, list(values))]] = True
+    if micro is not None:
+        is_seen = np.isin(micro.value, list(values)) & np.repeat(
+            history.outcome == OK, np.diff(micro.offsets)
+        )
+        steps = micro.select(np.isin(micro.key, list(keys)) & ((micro.kind != READ) | is_seen))
+        kept = np.where(np.diff(micro.offsets) > 0, np.diff(steps.offsets) > 0, kept)
+        history = replace(history, micro=steps)
+    return renumber_positions(select_rows(history, kept))
