@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from command import dscheck
 from consistency.test_out_of_core import make_interval, verify_partitioned, write_file
 from dscheck import Recorder, Verification, verify
 from dscheck.common.errors import DscheckError
@@ -129,6 +130,22 @@ def test_a_workload_with_other_levels_is_refused(
 
 def test_a_counter_of_another_test_is_checked(tmp_path: Path) -> None:
     assert assert_agreement(write_edn(tmp_path / "run.edn", COUNTER)) == "violated"
+
+
+@pytest.mark.parametrize(("drained", "verdict"), [("[1 2]", "holds"), ("[2]", "violated")])
+def test_a_drained_queue_agrees(drained: str, verdict: str, tmp_path: Path) -> None:
+    calls = [("enqueue", "1", "ok", "1"), ("enqueue", "2", "ok", "2"), ("drain", "nil", "ok", drained)]
+    assert assert_agreement(write_edn(tmp_path / "run.edn", calls)) == verdict
+
+
+def test_a_table_or_a_mapping_is_refused_with_advice_that_works(tmp_path: Path) -> None:
+    table, converted = tmp_path / "run.csv", tmp_path / "run.jsonl"
+    table.write_text("client,op,key,value,start,end\na,put,x,1,1,2\na,put,x,2,3,4\nb,get,x,1,5,6\n")
+    for options in ({}, {"mapping": lambda _: []}):
+        with pytest.raises(DscheckError, match=r"dscheck convert FILE run\.jsonl"):
+            verify_partitioned(table, **options)
+    assert dscheck("convert", table, converted).exit_code == 0
+    assert assert_agreement(converted) == "violated"
 
 
 def test_lin_kv_must_be_available(tmp_path: Path) -> None:

@@ -90,7 +90,7 @@ def test_write_without_an_argument_is_rejected(tmp_path: Path) -> None:
         with pytest.raises(HistoryError, match="line 1: put has no argument; write null if it was nil"):
             verify_text(tmp_path, write + more)
     assert verify_text(tmp_path, write.replace("}", ',"value":null}')).verdict is HOLDS
-    assert verify_text(tmp_path, "client,op,key,value\na,put,k,\na,get,k,\n").verdict is HOLDS
+    assert verify_text(tmp_path, "client,op,key,value\na,put,k,\na,get,k,\n").sentence().endswith("are empty")
 
 
 STALE = [("a", "put", 1, 0), ("a", "put", 2, 10), ("b", "get", 1, 20)]

@@ -109,7 +109,7 @@ def verify(
     """
     request = Request(
         model=model,
-        consistency=consistency,
+        consistency=[consistency] if isinstance(consistency, str) else consistency,
         initial=initial,
         time=time,
         memory=memory,
