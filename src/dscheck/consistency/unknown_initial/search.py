@@ -32,6 +32,7 @@ from dscheck.histories.history import (
     renumber_positions,
     select_rows,
 )
+from dscheck.histories.values import NIL
 
 Check = Callable[[Interpretation, Sequence[str]], list[LevelResult]]
 _Choice = Mapping[int, int]
@@ -161,10 +162,11 @@ class _Search:
             edges = tuple(replace(one, sentence=one.sentence.replace(UNSEEN, text)) for one in witness.edges)
             witness = replace(witness, sentence=witness.sentence.replace(UNSEEN, text), edges=edges)
         starts = ", ".join(
-            f"{format_value(history.values.value(key))} = {text}" for key, text in texts.items()
+            text if key == NIL else f"{text} for key {format_value(history.values.value(key))}"
+            for key, text in texts.items()
         )
         details = (
-            (*witness.details, f"the initial values are taken to be {starts}") if starts else witness.details
+            (*witness.details, f"the initial value is taken to be {starts}") if starts else witness.details
         )
         return replace(anomaly, witness=conclude(replace(witness, details=details)))
 
