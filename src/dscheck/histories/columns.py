@@ -108,7 +108,7 @@ def build_history(
         micro=extract_micro(columns),
         begin_stamp=_as_int64(columns["begin_stamp"]) if columns["begin_stamp"] else None,
         commit_stamp=_as_int64(columns["commit_stamp"]) if columns["commit_stamp"] else None,
-        final=mark_lines(_as_int64(columns["line"]), _as_int64(columns.get("final_lines", memoryview(b"")))),
+        final=mark_lines(_as_int64(columns["line"]), _as_int64(columns["final_lines"])),
         events=events,
         name=path.name,
         format=format,
