@@ -198,6 +198,47 @@ def test_a_column_that_names_other_keys_excuses_those_too(tmp_path: Path) -> Non
     assert "names other keys" in explain(verify_rows(tmp_path, rows))
 
 
+@pytest.mark.parametrize(
+    ("header", "plain", "conditional"), [("url", "/kv/x", "/kv/x?cas=0"), ("c7", "SET x 1", "SET x 2 NX")]
+)
+def test_options_inside_a_text_are_a_doubt(tmp_path: Path, header: str, plain: str, conditional: str) -> None:
+    calls = logs.run_store(Random(0), 1)
+    calls[0].key, calls[0].value, calls[0].extras = "x", 1, {header: plain}
+    logs.append(calls, "put", 2, **{header: conditional})
+    logs.append(calls, "get", 2, **{header: plain.replace("SET x 1", "GET x")})
+    assert "has options for put" in explain(verify_calls(tmp_path, calls))
+
+
+def test_error_codes_on_writes_and_empty_reads_explain_a_violation(tmp_path: Path) -> None:
+    rows = "client,op,key,value,c7 a,put,x,1, b,put,x,2,111 a,get,x,1, a,get,x,,110"
+    assert "may be due to the unused column c7" in explain(verify_rows(tmp_path, rows))
+
+
+def test_a_step_in_the_middle_of_a_transaction_is_examined(tmp_path: Path) -> None:
+    rows = "txn,client,op,key,value,c7 1,a,w,x,1, 2,b,r,x,1, 2,b,w,x,2,* 2,b,r,y,, 3,a,r,x,2,"
+    assert verify_rows(tmp_path, rows, ignore="c7").verdict is HOLDS
+    assert "hidden in column c7" in explain(verify_rows(tmp_path, rows))
+
+
+def test_a_latency_is_not_advised_as_the_start(tmp_path: Path) -> None:
+    calls = logs.run_store(Random(1), 6)
+    for call in calls:
+        call.extras = {"c7": call.end_ms, "response_time": call.end_ms - call.start_ms}
+    report = explain(verify_calls(tmp_path, calls, *UNTIMED))
+    assert "hidden in column c7" in report
+    assert not parse_options(report)
+
+
+def test_a_harmless_column_does_not_excuse_a_violation_in_several_files(tmp_path: Path) -> None:
+    random = Random(0)
+    calls = logs.add_columns(random, logs.run_store(random, 90, is_buggy=True), {"c7": logs.HARMLESS["host"]})
+    files = [
+        logs.write_table(tmp_path / f"{client}.csv", [call for call in calls if call.client == client])
+        for client in ("c1", "c2", "c3")
+    ]
+    assert verify(read(files)).verdict is VIOLATED
+
+
 def test_ids_that_were_not_read_are_named(tmp_path: Path) -> None:
     rows = "client,op,c7 a,generate,1003 b,generate,1003"
     assert "hidden in column c7" in explain(result := verify_rows(tmp_path, rows))
@@ -242,6 +283,19 @@ def test_the_cells_of_calls_and_of_returns_are_examined(tmp_path: Path) -> None:
         text = f"client,type,op,key,value,c7 {events.format(*cells)}"
         (tmp_path / "run.csv").write_text(text.replace(" ", "\n"))
         assert "filled only for put" in explain(verify(tmp_path / "run.csv"))
+
+
+def test_times_that_contradict_the_order_of_events_are_a_doubt(tmp_path: Path) -> None:
+    def write_events(read_minute: int) -> Path:
+        events = ["a,invoke,put,x,1,10:05:00", "a,ok,put,x,1,10:05:01"]
+        events += [f"b,invoke,get,x,,10:0{read_minute}:00", f"b,ok,get,x,1,10:0{read_minute}:01"]
+        (tmp_path / "run.csv").write_text("\n".join(["client,type,op,key,value,c7", *events]))
+        return tmp_path / "run.csv"
+
+    assert verify(write_events(6)).verdict is HOLDS
+    result = verify(write_events(4))
+    assert result.verdict is UNDECIDED
+    assert verify(write_events(4), **parse_options(explain(result))).verdict is VIOLATED
 
 
 def test_ignored_columns_are_listed_and_pass_a_strict_check(tmp_path: Path) -> None:

@@ -25,12 +25,13 @@ from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import clocks, flags, parameters, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
-from dscheck.histories.unused_columns.sample import Sample, Sampler
+from dscheck.histories.unused_columns.sample import MIN_EPOCH, Sample, Sampler
 from dscheck.histories.unused_columns.ties import Tie
 from dscheck.histories.vocabulary import current_vocabulary
 
 _DETECTORS: Final = (
     clocks.find_time,
+    clocks.find_other_order,
     parameters.find_result,
     flags.find_outcome,
     flags.find_errors,
@@ -109,14 +110,15 @@ def _find_all_ties(
 
 
 def _align(history: History, lines: Sequence[int] | npt.NDArray[np.int64] | None) -> list[Any]:
-    """Return the first input row of each operation, and the last too if operations have several."""
+    """Return each operation's input row or, if some have several, the first, last and middle ones."""
     if lines is None:
         return [slice(None)]
     numbers = np.asarray(lines, np.int64)
     order = np.argsort(numbers, kind="stable")
-    first = order[np.searchsorted(numbers[order], history.line).clip(max=len(order) - 1)]
-    last = order[np.searchsorted(numbers[order], history.line, "right") - 1]
-    return [first] if (first == last).all() else [first, last]
+    first = np.searchsorted(numbers[order], history.line).clip(max=len(order) - 1)
+    last = np.maximum(np.searchsorted(numbers[order], history.line, "right") - 1, first)
+    most = int((last - first).max()) + 1
+    return [order[rows] for rows in (first, last, (first + last) // 2)[:most]]
 
 
 def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
@@ -171,7 +173,9 @@ def _choose_interval(ties: Mapping[str, Sequence[Tie]]) -> tuple[str, ...]:
         return dates[0][1], dates[1][1]
     numbers = sorted((cell, header) for cell, header in times if not isinstance(cell, str))
     pairs = [
-        ((end - start) / (abs(end) or 1), one, other) for (start, one), (end, other) in pairwise(numbers)
+        ((end - start) / (abs(end) or 1), one, other)
+        for (start, one), (end, other) in pairwise(numbers)
+        if end < MIN_EPOCH or end < 1.01 * start  # a latency is not a start
     ]
     return min(pairs)[1:] if pairs else ()
 
@@ -191,7 +195,7 @@ def _advise_table(history: History, interval: Sequence[str], header: str, tie: T
         )
     elif tie.statuses:
         use = f"use {format_option('columns', f'outcome={header}')} {format_option('outcomes', tie.statuses)}"
-    elif tie.role == "result" or (tie.role == "key" and not history.has_keys):
+    elif tie.role in ("result", "time") or (tie.role == "key" and not history.has_keys):
         use = f"use {format_option('columns', f'{tie.role}={header}')}"
     else:
         use = "read it in a mapping (`dscheck verify --draft-mapping FILE` writes a draft)"

@@ -1,4 +1,4 @@
-"""Columns that may be the real time of a history that has none."""
+"""Columns that may be the real time of a history that has no times."""
 
 from __future__ import annotations
 
@@ -28,6 +28,20 @@ def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
         affected = np.ones(len(sample.history), np.bool_) if is_unsorted else None
         first = sample.filled[0].cell
         yield Tie(phrase=phrase, role="invoked", example=sample.numbers.get(first, first), affected=affected)
+
+
+def find_other_order(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find times that contradict the order of the events in the file, if that order stands for real time."""
+    history = sample.history
+    if not history.ordered_in_time or history.invoke_time is not None or topic is Topic.MEASURE:
+        return
+    is_time = sample.has_dates or (sample.has_epoch_times and topic is not Topic.VERSION)
+    if is_time and len(sample.filled) == len(sample.rows) and any(sample.iter_falls()):
+        yield Tie(
+            phrase="holds times that contradict the order of the rows",
+            role="time",
+            affected=np.ones(len(history), np.bool_),
+        )
 
 
 def _describe_time(sample: Sample, topic: Topic, rises: int, falls: int) -> str:

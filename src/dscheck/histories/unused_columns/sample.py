@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -37,7 +38,7 @@ _DATE_OR_CLOCK: Final = re.compile(
     r"|^[0-9]{4}[/-][0-9]{2}[/-][0-9]{2}"
 )
 """More lenient than the table reader, since a mapping can parse any form."""
-_MIN_EPOCH: Final = 10**9
+MIN_EPOCH: Final = 10**9
 _NUMBER: Final = re.compile(r"([+-]?[0-9]{1,30}(?:[.,][0-9]{1,30})?(?:e[+-]?[0-9]{1,2})?) ?(?:[nuµμm]?s)?")
 
 
@@ -211,7 +212,15 @@ class Sample:
     def has_epoch_times(self) -> bool:
         """Whether the cells are large numbers that lie close together."""
         numbers = [number for number in self.numbers.values() if number > 0]
-        return bool(numbers) and min(numbers) >= _MIN_EPOCH and max(numbers) < 1.01 * min(numbers)
+        return bool(numbers) and min(numbers) >= MIN_EPOCH and max(numbers) < 1.01 * min(numbers)
+
+    def iter_falls(self) -> Iterator[Row]:
+        """Yield the rows with a smaller cell than the row before, although they began after it had ended."""
+        invoked, returned = self.history.invoked, self.history.returned
+        for last, row in pairwise(self.filled):
+            cells: list[Any] = [self.numbers.get(cell, cell) for cell in (last.cell, row.cell)]
+            if cells[1] < cells[0] and returned[last.call.row] < invoked[row.call.row]:
+                yield row
 
     def mark(self, cells: Collection[str]) -> Mask:
         """Return a mask of all operations of the history that have one of these cells of the sample."""

@@ -104,19 +104,8 @@ def find_repeated_keys(sample: Sample, topic: Topic) -> Iterator[Tie]:
 def _outweighs_header(sample: Sample, topic: Topic) -> bool:
     """Return whether cells that reads repeat are versions, although a trace id may travel with a value."""
     if topic is Topic.TIME:
-        return len(_pair_writes(sample)) >= _SEVERAL or _goes_back(sample)
+        return len(_pair_writes(sample)) >= _SEVERAL or any(row.call.is_read for row in sample.iter_falls())
     return not topic.is_descriptive or _count_rises(sample) >= _MANY
-
-
-def _goes_back(sample: Sample) -> bool:
-    """Return whether a read has an earlier time than the operation before it, unlike a clock."""
-    history = sample.history
-    return any(
-        read.call.is_read
-        and read.cell < last.cell
-        and history.returned[last.call.row] < history.invoked[read.call.row]
-        for last, read in pairwise(row for row in sample.leading if row.cell)
-    )
 
 
 def _varies_within_a_key(sample: Sample) -> bool:
