@@ -17,7 +17,8 @@ from benchmarks.detection.verify.simulation import generate_twins
 from benchmarks.detection.verify.workloads import WORKLOADS
 
 NAMES: Final = tuple(SHAPES)
-SIZES: Final = (8, 20, 20, 50, 50, 120, 400)
+SIZES: Final = {8: 25, 20: 40, 50: 25, 120: 8, 400: 2}
+"""Numbers of calls, each with its share of the twins in percent."""
 TIME_LIMIT: Final = ("--time", "5s")
 """A history whose times were not read can take hours. Reaching the limit counts as no verdict."""
 
@@ -48,7 +49,7 @@ def write_cases(shape: Shape, folder: Path, seed: int, *, quick: bool) -> Iterat
     for workload, variant in variants:
         label = f"{seed} {shape.name} {workload} {variant}"
         random, store = Random(label), WORKLOADS[workload]
-        bug, size = random.choice(store.bugs), random.choice(SIZES)
+        bug, size = random.choice(store.bugs), random.choices(list(SIZES), list(SIZES.values()))[0]
         twins = generate_twins(store, bug, min(size, 20) if quick else size, random)
         extras = random.sample(list(IRRELEVANT), random.randint(2, 5)) if variant == "extras" else []
         for buggy, calls in ((False, twins.correct), (True, twins.buggy)):

@@ -16,7 +16,7 @@ from benchmarks.detection.verify.files import (
     without_nulls,
 )
 from benchmarks.detection.verify.rows import Row, Time
-from benchmarks.detection.verify.shape import camel_case, shape
+from benchmarks.detection.verify.shape import camel_case, pascal_case, shape
 
 
 def _call(r: Row) -> Record:
@@ -237,3 +237,47 @@ def otlp(r: Row) -> Record:
     span = {"traceId": r.hex(32), "spanId": r.hex(16), "name": r.f, "kind": 3}
     times = {"startTimeUnixNano": str(r.start.ns), "endTimeUnixNano": str(r.end.ns)}
     return span | times | {"attributes": attributes, "status": r.by_outcome({}, {"code": 2}, {"code": 2})}
+
+
+@shape("kv ids", ".json", json_lines)
+def gelf(r: Row) -> Record:
+    head = {
+        "version": "1.1",
+        "host": "app",
+        "short_message": "call finished",
+        "timestamp": r.end.ms / 1_000,
+        "level": 6,
+    }
+    return head | {f"_{name}": value for name, value in _call(r).items()}
+
+
+@shape("deletes queue", ".csv", delimited(), order="newest", field_case=pascal_case)
+def application_insights(r: Row) -> Record:
+    """The table `dependencies`, whose time stamp is the start."""
+    call = {
+        "timestamp": r.start.iso(7),
+        "id": r.hex(16),
+        "name": r.f.title(),
+        "target": r.key,
+        "duration": r.took.float_ms,
+    }
+    status = {"success": r.by_outcome("True", "False", "False"), "resultCode": r.by_outcome(200, 429, 408)}
+    own = {"customDimensions": compact(as_strings({"Value": r.value} | r.extras))}
+    return call | status | own | {"cloud_RoleInstance": f"vm-{r.client}"}
+
+
+@shape("kv stack", ".json", json_document(lambda events: {"traceEvents": events, "displayTimeUnit": "ms"}))
+def chrome_trace(r: Row) -> Record:
+    """Complete events, in microseconds since the machine started."""
+    event = {
+        "name": r.f,
+        "cat": "store",
+        "ph": "X",
+        "ts": r.start.us % 10**10,
+        "dur": r.took.us,
+        "pid": 1,
+        "tid": r.client,
+    }
+    return event | {
+        "args": {"key": r.key, "value": r.value, "status": r.by_outcome("ok", "failed", "timeout")} | r.extras
+    }

@@ -14,10 +14,11 @@ from benchmarks.detection.verify.files import (
     json_lines,
     json_lines_with_nulls,
     lines,
+    logfmt,
     pairs,
 )
 from benchmarks.detection.verify.rows import Row
-from benchmarks.detection.verify.shape import Event, camel_case, shape
+from benchmarks.detection.verify.shape import Event, camel_case, pascal_case, shape
 
 _METHODS: Final = {
     "get": "GET",
@@ -313,3 +314,44 @@ def vegeta(r: Row) -> Record:
     error = "" if r.http_status == 200 else f"{r.http_status} {_REASONS[r.http_status]}"
     body = b64encode(as_text(r.result).encode()).decode()
     return head | {"error": error, "body": body, "method": r.f, "url": "http://app/ids"} | r.extras
+
+
+@shape("kv deletes", ".log", json_lines, functions=_METHODS, field_case=pascal_case)
+def traefik(r: Row) -> Record:
+    request = {
+        "ClientHost": _address(r),
+        "DownstreamContentSize": _body_size(r),
+        "DownstreamStatus": r.http_status,
+    }
+    request |= {
+        "Duration": r.took.ns,
+        "RequestCount": r.number,
+        "RequestMethod": r.f,
+        "RequestPath": f"/kv/{r.key}",
+    }
+    headers = as_strings({"downstream_X-Value": r.result, "request_X-Value": r.argument})
+    return (
+        request
+        | {"StartUTC": r.start.iso(9)}
+        | headers
+        | {"level": "info", "time": r.end.format("%Y-%m-%dT%H:%M:%SZ")}
+        | r.extras
+    )
+
+
+@shape("kv deletes", ".log", logfmt, functions=_METHODS)
+def lograge(r: Row) -> Record:
+    action = {"GET": "show", "PUT": "update", "DELETE": "destroy"}[r.f]
+    request = {
+        "method": r.f,
+        "path": f"/settings/{r.key}",
+        "format": "json",
+        "controller": "SettingsController",
+    }
+    reply = {
+        "action": action,
+        "status": r.http_status,
+        "duration": round(r.took.float_ms, 2),
+        "db": round(r.took.float_ms / 3, 2),
+    }
+    return request | reply | {"time": r.end.iso(), "user_id": r.client, "value": r.value} | r.extras

@@ -284,3 +284,44 @@ def rust_tracing(r: Row) -> Record:
         "target": "app::store",
         "threadId": f"ThreadId({r.client})",
     }
+
+
+@shape("kv stack", ".log", json_lines_with_nulls)
+def loguru(r: Row) -> Record:
+    """With `serialize=True`. `elapsed` is the time since the program started."""
+    call = {"call": r.f, "key": r.key, "value": r.value, "took_ms": r.took.float_ms}
+    extra = call | {"error": r.by_outcome(None, "ConnectionRefusedError", "TimeoutError")} | r.extras
+    record = {
+        "elapsed": {"seconds": r.end.us % 10**8 / 10**6},
+        "extra": extra,
+        "level": {"name": "INFO", "no": 20},
+    }
+    thread = {"id": 139_800 + r.client, "name": f"Thread-{r.client}"}
+    time = {"repr": f"{r.end.sql()}+00:00", "timestamp": r.end.float_s}
+    return {
+        "text": f"{r.end.sql(3)} | INFO | done\n",
+        "record": record | {"message": "done", "thread": thread, "time": time},
+    }
+
+
+@shape("deletes counter", ".log", json_lines_with_nulls, functions={"put": "set", "inc": "incr"})
+def monolog(r: Row) -> Record:
+    call = {"command": r.f, "key": r.key, "value": r.value, "time_ms": r.took.float_ms}
+    context = call | {"result": r.by_outcome("success", "failed", "timeout")} | r.extras
+    tail = {"channel": "cache", "datetime": r.end.iso(6, hours=1), "extra": {"process_id": 2200 + r.client}}
+    return {"message": "Cache call", "context": context, "level": 200, "level_name": "INFO"} | tail
+
+
+@shape("register queue", ".log", lines, field_case=camel_case)
+def klog(r: Row) -> str:
+    """The date has no year."""
+    call = {
+        "worker": r.client,
+        "verb": r.f,
+        "item": r.value,
+        "latency": f"{r.took.float_ms}ms",
+        "err": _go_error(r),
+    }
+    time = f"{r.end.format('%m%d %H:%M:%S')}.{r.end.fraction(6)}"
+    head = f"{r.by_outcome('I', 'E', 'E')}{time}       1 client.go:57]"
+    return f'{head} "Finished call" {pairs(call | r.extras)}'

@@ -271,3 +271,36 @@ def mongoexport(r: Row) -> Record:
     }
     times = {"startedAt": {"$date": r.start.iso()}, "endedAt": {"$date": r.end.iso()}}
     return call | times | {"error": r.by_outcome(None, "NotWritablePrimary", "NetworkTimeout")} | r.extras
+
+
+@shape("kv queue", ".csv", delimited(), order="start", field_case=str.upper)
+def snowflake(r: Row) -> Record:
+    start, end = (f"{t.format('%Y-%m-%d %H:%M:%S', -7)}.{t.fraction(3)} -0700" for t in (r.start, r.end))
+    call = {
+        "SESSION_ID": 9_100_000 + r.client,
+        "OPERATION_TYPE": r.f.upper(),
+        "OBJECT_NAME": r.key,
+        "PAYLOAD": r.value,
+    }
+    status = {"EXECUTION_STATUS": r.by_outcome("SUCCESS", "FAIL", "TIMEOUT")}
+    return call | status | {"START_TIME": start, "END_TIME": end, "TOTAL_ELAPSED_TIME": r.took.ms} | r.extras
+
+
+@shape(
+    "register counter",
+    ".csv",
+    delimited(null="NA"),
+    order="start",
+    field_case=lambda name: name.replace("_", "."),
+)
+def r_csv(r: Row) -> Record:
+    call = {"": r.number, "worker.id": r.client, "op.type": r.f, "value": r.value}
+    return (
+        call
+        | {
+            "start.time": r.start.sql(),
+            "elapsed.sec": r.took.float_s,
+            "ok": r.by_outcome("TRUE", "FALSE", None),
+        }
+        | r.extras
+    )
