@@ -19,7 +19,7 @@ from benchmarks.detection.verify.workloads import WORKLOADS
 NAMES: Final = tuple(SHAPES)
 SIZES: Final = {8: 25, 20: 40, 50: 25, 120: 8, 400: 2}
 """Numbers of calls, each with its share of the twins in percent."""
-TIME_LIMIT: Final = ("--time", "5s")
+TIME_LIMIT: Final = ("--time", "20s")
 """A history whose times were not read can take hours. Reaching the limit counts as no verdict."""
 
 NO_OPTION: Final = "no option"
