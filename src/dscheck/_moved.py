@@ -21,8 +21,10 @@ MOVED: Final[dict[str, str]] = {
     "dscheck.checker.specifications": "dscheck.specifications",
     "dscheck.checker.stored": "dscheck.common.stored",
     "dscheck.checker.verdict": "dscheck.common.verdict",
+    "dscheck.consistency.acknowledgements": "dscheck.consistency.interpretation.acknowledgements",
+    "dscheck.consistency.datatypes": "dscheck.consistency.interpretation.datatypes",
     "dscheck.consistency.judgement": "dscheck.consistency.level_result",
-    "dscheck.consistency.results": "dscheck.consistency.acknowledgements",
+    "dscheck.consistency.results": "dscheck.consistency.interpretation.acknowledgements",
     "dscheck.specifications.given_out": "dscheck.specifications.unique_ids",
 }
 """From former to current path.  A package's entry covers its modules, which may have moved again."""

@@ -13,8 +13,13 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.acknowledgements import AMBIGUOUS, RESULT_KINDS, ResultKind, interpret_result
-from dscheck.consistency.locks import suggest_reentrant_lock
+from dscheck.consistency.interpretation.acknowledgements import (
+    AMBIGUOUS,
+    RESULT_KINDS,
+    ResultKind,
+    interpret_result,
+)
+from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError

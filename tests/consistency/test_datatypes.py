@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.datatypes import detect
+from dscheck.consistency.interpretation.datatypes import detect
 from linearizability.builders import build_sequential
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.function_names import canonicalise_functions
+from dscheck.consistency.interpretation.function_names import canonicalise_functions
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS

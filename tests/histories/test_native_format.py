@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from dscheck.consistency.datatypes import TRANSACTIONS
+from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.native_header import DATATYPES
 from dscheck.histories.history import History

@@ -6,7 +6,7 @@ import pytest
 
 from corpus import CORPUS, entries, needs_corpus
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.datatypes import build_specification
+from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability.check import check
 from dscheck.histories.reading import read

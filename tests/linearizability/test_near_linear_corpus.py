@@ -7,7 +7,7 @@ import pytest
 from corpus import CORPUS, entries, needs_corpus
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.datatypes import build_specification
+from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.linearizability.near_linear.dispatch import DATATYPES, check_keys
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import TransitionTable

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.datatypes import build_specification
+from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL, Values
 from dscheck.specifications.catalogue import SPECIFICATIONS, by_name

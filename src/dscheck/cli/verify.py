@@ -25,8 +25,8 @@ from dscheck.common.resources import default_memory_to_check
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.databases import DATABASES, list_names
-from dscheck.consistency.datatypes import TRANSACTIONS
-from dscheck.consistency.initial_values import UNKNOWN_INITIAL
+from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
+from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.levels import NAMES, resolve
 from dscheck.consistency.out_of_core.plan import LEVEL
 from dscheck.consistency.request import Request

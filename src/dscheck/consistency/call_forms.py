@@ -20,8 +20,8 @@ from dscheck.common.aliases import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.excuses import EXCUSED
-from dscheck.consistency.function_names import canonicalise_functions
 from dscheck.consistency.interpretation.extras import build_call
+from dscheck.consistency.interpretation.function_names import canonicalise_functions
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.options import UNKNOWN_EFFECTS, Effect, classify_options

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 import numpy as np
 
 from dscheck.common.formatting import plural
-from dscheck.consistency.initial_values import add_initial_puts
+from dscheck.consistency.interpretation.initial_values import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.linearizability.near_linear.datatype import cite
 from dscheck.consistency.look_alikes import explain_look_alike

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from dscheck.consistency.queue_status import drop_status_calls, find_cleared_keys
+from dscheck.consistency.interpretation.queue_status import drop_status_calls, find_cleared_keys
 from dscheck.histories.history import History
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
 from dscheck.histories.options import Excuse, without_options

@@ -15,16 +15,19 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Account
-from dscheck.consistency import datatypes, workloads
-from dscheck.consistency.acknowledgements import normalise_results, warn_of_untaken_element
-from dscheck.consistency.counter_results import mark_updates_with_results
-from dscheck.consistency.function_names import canonicalise_functions, rename_functions
-from dscheck.consistency.implicit_keys import infer_keys
-from dscheck.consistency.initial_values import UNKNOWN_INITIAL, apply_initial_value, check_initial_option
-from dscheck.consistency.interpretation import final_reads
+from dscheck.consistency.interpretation import datatypes, final_reads, workloads
+from dscheck.consistency.interpretation.acknowledgements import normalise_results, warn_of_untaken_element
+from dscheck.consistency.interpretation.counter_results import mark_updates_with_results
 from dscheck.consistency.interpretation.extras import leave_out_extras
+from dscheck.consistency.interpretation.function_names import canonicalise_functions, rename_functions
+from dscheck.consistency.interpretation.implicit_keys import infer_keys
+from dscheck.consistency.interpretation.initial_values import (
+    UNKNOWN_INITIAL,
+    apply_initial_value,
+    check_initial_option,
+)
+from dscheck.consistency.interpretation.locks import warn_of_foreign_release
 from dscheck.consistency.interpretation.shapes import check_shapes
-from dscheck.consistency.locks import warn_of_foreign_release
 from dscheck.consistency.request import Request
 from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, History

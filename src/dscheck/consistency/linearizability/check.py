@@ -21,21 +21,21 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.acknowledgements import treat_true_as_acknowledgement
-from dscheck.consistency.counter_results import (
+from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
+from dscheck.consistency.interpretation.counter_results import (
     NEW_VALUE_WARNING,
     drop_update_results,
     mark_updates_with_results,
     may_be_revisions,
     treat_as_previous_values,
 )
-from dscheck.consistency.datatypes import build_specification
+from dscheck.consistency.interpretation.datatypes import build_specification
+from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
 from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
 from dscheck.consistency.linearizability import positions, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
-from dscheck.consistency.locks import suggest_reentrant_lock
 from dscheck.consistency.unknown_initial import prelude
 from dscheck.histories.history import History
 from dscheck.specifications.counter import Counter

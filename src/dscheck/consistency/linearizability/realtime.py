@@ -14,7 +14,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.acknowledgements import is_falsifiable
+from dscheck.consistency.interpretation.acknowledgements import is_falsifiable
+from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
 from dscheck.consistency.linearizability import explanations, positions, witness
 from dscheck.consistency.linearizability.near_linear import dispatch
@@ -22,7 +23,6 @@ from dscheck.consistency.linearizability.near_linear import witness as shrinking
 from dscheck.consistency.linearizability.near_linear.datatype import KeyResult, cite
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
-from dscheck.consistency.locks import suggest_reentrant_lock
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, History
 from dscheck.specifications.catalogue import SPECIFICATIONS

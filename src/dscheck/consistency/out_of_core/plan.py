@@ -10,8 +10,8 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and
-from dscheck.consistency import datatypes
-from dscheck.consistency.acknowledgements import OtherPartitionResults
+from dscheck.consistency.interpretation import datatypes
+from dscheck.consistency.interpretation.acknowledgements import OtherPartitionResults
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request

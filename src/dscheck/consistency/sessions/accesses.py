@@ -21,7 +21,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.initial_values import strip_initial_elements
+from dscheck.consistency.interpretation.initial_values import strip_initial_elements
 from dscheck.histories.history import APPEND, DELETE, FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, WRITE, History
 from dscheck.histories.values import COMPOUND, LIST, NIL
 from dscheck.specifications.meanings import declared_functions

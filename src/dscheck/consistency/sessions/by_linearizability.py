@@ -12,8 +12,8 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.datatypes import build_specification
 from dscheck.consistency.implications import Implications, implies, propagate_verdicts
+from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import realtime
 from dscheck.consistency.linearizability.check import get_table

@@ -7,7 +7,7 @@ from dataclasses import replace
 import numpy as np
 
 from dscheck.common.option_names import format_option
-from dscheck.consistency.initial_values import supports_unknown_initial
+from dscheck.consistency.interpretation.initial_values import supports_unknown_initial
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.consistency.unknown_initial import prelude

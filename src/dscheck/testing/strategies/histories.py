@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.datatypes import TRANSACTIONS
+from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.consistency.levels import list_implied, resolve
 from dscheck.consistency.operation_formatting import format_call
 from dscheck.histories.history import History

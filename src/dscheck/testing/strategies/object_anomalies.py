@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from typing import Final
 
-from dscheck.consistency.acknowledgements import list_result_kinds
+from dscheck.consistency.interpretation.acknowledgements import list_result_kinds
 from dscheck.histories.history import FAIL
 from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification

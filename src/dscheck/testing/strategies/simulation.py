@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from copy import copy
 from typing import Any, Final, NamedTuple
 
-from dscheck.consistency.acknowledgements import list_result_kinds
-from dscheck.consistency.datatypes import TRANSACTIONS
+from dscheck.consistency.interpretation.acknowledgements import list_result_kinds
+from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.specifications.functions import ResultKind

@@ -12,7 +12,7 @@ import numpy as np
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.initial_values import add_initial_puts
+from dscheck.consistency.interpretation.initial_values import add_initial_puts
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.linearizability.near_linear import (

@@ -11,8 +11,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.implications import Implications
+from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     TIME_LIMIT_REASON,

@@ -12,7 +12,7 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
-from dscheck.consistency.membership_tests import resolve_membership_tests
+from dscheck.consistency.interpretation.membership_tests import resolve_membership_tests
 from dscheck.histories.history import FAIL, NEVER, OK, History, renumber_positions, select_rows
 from dscheck.histories.watched_calls import MEMBERSHIP
 from dscheck.specifications.functions import Effect

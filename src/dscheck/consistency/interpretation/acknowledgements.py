@@ -16,8 +16,8 @@ import numpy.typing as npt
 
 from dscheck.common import aliases
 from dscheck.common.account import Account, Guess, Omission
-from dscheck.consistency.counter_results import are_counter_values, may_be_wrong_values
-from dscheck.consistency.delete_results import drop_uncertain_deletes, interpret_deletes
+from dscheck.consistency.interpretation.counter_results import are_counter_values, may_be_wrong_values
+from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes, interpret_deletes
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes

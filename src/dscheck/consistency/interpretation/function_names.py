@@ -11,7 +11,7 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.consistency.datatypes import list_fitting_types
+from dscheck.consistency.interpretation.datatypes import list_fitting_types
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
 from dscheck.specifications.catalogue import DETECTION_ORDER

@@ -13,8 +13,8 @@ import numpy as np
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.consistency.deliveries.records import has_transactions
-from dscheck.consistency.initial_values import apply_initial_value
-from dscheck.consistency.locks import has_tokens
+from dscheck.consistency.interpretation.initial_values import apply_initial_value
+from dscheck.consistency.interpretation.locks import has_tokens
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
