@@ -89,6 +89,7 @@ def test_damaged_values_never_crash(name, tmp_path):
         (call("cas", [1]), ["--consistency", "eventual"], r"cas needs \[old, new\], not \[1\]"),
         (call("add", True), ["--model", "counter", "--consistency", "convergent"], "add needs a number"),
         (call("poll", None, "a"), ["--model", "log"], r"poll must return a list of \[offset, value\]"),
+        (call("poll", None, [1], key={}), ["--model", "log"], "poll must return a list"),
         (call("send", [["send", 0]]), [], r'a send must be \["send", key, value\]'),
         (txn(["scan", "*", 3]), [], "scan must return a map from key to value, not 3"),
         (txn(["w", {}, 1], ["scan", "*", {}]), [], "the key {} contains a map, so no scan could return it"),

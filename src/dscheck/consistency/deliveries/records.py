@@ -122,8 +122,8 @@ def _parse_steps(operation: Operation) -> Iterator[tuple[str, Any, int | None, A
             has_offset = is_ok and _is_record(value)
             yield (step, key, *(value if has_offset else (None, value)))
         elif step == "poll" and is_ok and rest and rest[0]:
-            by_key = rest[0] if isinstance(rest[0], Mapping) else {operation.key: rest[0]}
-            for key, pairs in by_key.items():
+            by_key = rest[0].items() if isinstance(rest[0], Mapping) else [(operation.key, rest[0])]
+            for key, pairs in by_key:
                 if not isinstance(pairs, tuple | None) or not all(map(_is_record, pairs or ())):
                     expected = (
                         "poll must return a list of [offset, value], or a map of such lists by partition"
