@@ -48,7 +48,7 @@ def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
 
 
 RESULT_KINDS: Final = {name: list_result_kinds(name) for name in SPECIFICATIONS}
-"""The same for each built-in type."""
+"""The same for each built-in type. It is kept for its released name, `ANSWERS`."""
 
 
 def normalise_results(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
