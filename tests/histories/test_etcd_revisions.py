@@ -131,6 +131,12 @@ def test_a_malformed_operation_names_its_file(etcd, tmp_path):
         verify(etcd.write(tmp_path))
 
 
+def test_an_unknown_request_is_not_passed_over(etcd, tmp_path):
+    etcd.read("a")["Input"]["Type"] = "rangeStream"
+    with pytest.raises(DscheckError, match="unknown request type rangeStream"):
+        verify(etcd.write(tmp_path))
+
+
 def run_randomly(etcd: Etcd, random: Random, *, loses_replies: bool) -> None:
     for _ in range(25):
         key, revision = random.choice(KEYS), random.randrange(len(etcd.stores))

@@ -106,6 +106,8 @@ def parse_request(operation: Object, line: int) -> Request:
         on_success = (_parse_range(request["Range"], response["Range"] if is_answered else None),)
     elif request["Type"] == "leaseRevoke":
         on_success = (Revoke(_get_number(request["LeaseRevoke"], "LeaseID")),)
+    elif request["Type"] not in ("txn", "leaseGrant", "defragment", "compact"):
+        raise ValueError(f"unknown request type {request['Type']}")
     writes = (any(not isinstance(step, Range) for step in branch) for branch in (on_success, on_failure))
     if not is_answered and all(writes):
         raise ValueError("both branches of the transaction write, and it has no response")
