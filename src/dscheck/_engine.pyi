@@ -6,7 +6,7 @@ printing. `dscheck.checker.rules` maps the ids to Python values.
 
 import pathlib
 from array import array
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from os import PathLike
 from typing import Any, Protocol, Self, TypeAlias, final, type_check_only
 
@@ -513,6 +513,56 @@ class ParseError(Exception):
 
 def count_object_lines(chunk: bytes, opener: int) -> int | None:
     """Count the line feeds. Return None if one is followed by anything but `{`, `opener` or a line feed."""
+
+_Column: TypeAlias = tuple[memoryview, Cells]
+"""The code of each row as int32, and the distinct cells."""
+_Table: TypeAlias = tuple[list[str], list[_Column], memoryview, list[tuple[int, list[str]]]]
+"""The names of JSON fields, the columns, the line of each row as int64, and the rows that may not be data."""
+
+@final
+class TableSplitter:
+    """Splits one file into columns, chunk by chunk. It gives up at anything malformed or unusual."""
+
+    @staticmethod
+    def for_json() -> TableSplitter: ...
+    @staticmethod
+    def for_csv(
+        separator: str, headers: list[str], *, header_lines: int, skips_spaces: bool, first_may_be_alone: bool
+    ) -> TableSplitter: ...
+    def feed(self, chunk: bytes) -> bool:
+        """Split the next chunk. Return False after giving up."""
+    def finish(self) -> _Table | None:
+        """Return the table, or None after giving up."""
+
+@final
+class Cells:
+    """An immutable list of cells, stored as text."""
+
+    @staticmethod
+    def of_texts(texts: Iterable[str]) -> Cells: ...
+    @staticmethod
+    def missing() -> Cells:
+        """Return a list of one missing cell."""
+    @staticmethod
+    def merge(parts: list[Cells]) -> _Column:
+        """Return the column that has the cells of all parts as its rows."""
+    def __len__(self) -> int: ...
+    def decode(self, start: int, stop: int, missing: object, parse: Callable[[str], Any]) -> list[Any]:
+        """Return a range of cells as objects. `parse` is called with the JSON of the uncommon ones."""
+    def take(self, indices: bytes) -> Cells:
+        """Return the cells at some int32 indices."""
+    def kinds(self) -> bytes: ...
+    def mark_empty(self) -> bytes: ...
+    def integers(self) -> memoryview:
+        """Return each canonical integer as int64, and the lowest int64 for any other cell."""
+    def times(self) -> list[memoryview] | None:
+        """Parse the cells as times. Return None unless each is plain or empty.
+
+        The results are the whole parts and the billionths as int64, and four bytes per cell: whether it is
+        empty, its digits before the point (0 for a date), its decimals, and whether it has a zone.
+        """
+    def split_fields(self) -> _Table:
+        """Split the cells that are objects into columns, with one row per cell."""
 
 @final
 class Reader:

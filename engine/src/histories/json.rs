@@ -5,6 +5,7 @@ use super::error::ReadError;
 use super::numbers::{decimal, float_or_decimal, ratio};
 use super::pool::{Kind, NIL};
 use super::text::{MAX_DEPTH, Syntax, Text, integer, validate};
+use std::borrow::Cow;
 
 /// The JSON syntax. An object whose only key starts with `$` encodes a type that JSON lacks.
 pub struct Json;
@@ -144,6 +145,16 @@ fn string(text: &mut Text, pool: &mut Pool) -> Result<i64, ReadError> {
     Ok(match scan_plain_string(text)? {
         Some(end) => pool.text(text.part(begin, end)),
         None => pool.text(&parse_escaped_string(text)?),
+    })
+}
+
+/// Parses the string at the cursor, without interning it.
+#[inline]
+pub fn parse_string<'a>(text: &mut Text<'a>) -> Result<Cow<'a, str>, ReadError> {
+    let begin = text.at + 1;
+    Ok(match scan_plain_string(text)? {
+        Some(end) => text.part(begin, end).into(),
+        None => parse_escaped_string(text)?.into(),
     })
 }
 

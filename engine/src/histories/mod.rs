@@ -7,6 +7,7 @@
 //! * `text`, `json`, `edn`, `clojure`, `operation`, `log`, `stream`: parsing bytes into events;
 //! * `vocabulary`: the user's names of functions and outcomes;
 //! * `lines`: the test for files that need no normalising;
+//! * `sources`: splitting CSV and JSON logs into columns of cells;
 //! * `conventions`: normalisation of recording conventions;
 //! * `out_of_core`: histories that do not fit in memory;
 //! * `foreign`: formats of other checkers.
@@ -31,6 +32,7 @@ mod pool;
 mod processes;
 mod recorder;
 mod show;
+pub mod sources;
 mod stream;
 mod table;
 mod text;

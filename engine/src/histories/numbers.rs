@@ -4,6 +4,7 @@
 use super::Pool;
 use super::error::ReadError;
 use super::text::MAX_DIGITS;
+use std::borrow::Cow;
 
 /// The maximum absolute exponent of an exact decimal.
 const MAX_EXPONENT: i64 = 9999;
@@ -75,6 +76,21 @@ pub fn decimal(pool: &mut Pool, text: &str) -> Option<i64> {
 /// Returns the code of a literal parsed as a 64-bit float.
 pub fn float(pool: &mut Pool, text: &str, begin: usize) -> Result<i64, ReadError> {
     finite(text, begin).map(|value| pool.float(value))
+}
+
+/// Returns the shortest spelling of a JSON fraction that has a point and no exponent, or `None` if a float
+/// would lose digits.
+pub fn spell_float(text: &str) -> Result<Option<Cow<'_, str>>, ReadError> {
+    let is_short = text.len() <= 16 && !text.contains(['e', 'E']);
+    if is_short && (!text.ends_with('0') || text.ends_with(".0")) {
+        return Ok(Some(text.into()));
+    }
+    let mut shortest = finite(text, 0)?.to_string();
+    if !shortest.contains('.') {
+        shortest += ".0";
+    }
+    let is_exact = is_short || shortest == text || Decimal::parse(text) == Decimal::parse(&shortest);
+    Ok(is_exact.then_some(shortest.into()))
 }
 
 /// Returns the code of a JSON number, whose precision is unspecified: a float, or an exact decimal if a float

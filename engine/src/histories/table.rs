@@ -31,6 +31,12 @@ impl Table {
         None
     }
 
+    /// Brings the slots of these hashes into the cache. Unlike in `find`, the cache misses overlap.
+    pub fn load_slots(&self, hashes: &[u32]) {
+        let Some(mask) = self.slots.len().checked_sub(1) else { return };
+        std::hint::black_box(hashes.iter().fold(0, |all, &hash| all | self.slots[hash as usize & mask]));
+    }
+
     /// Inserts a new entry with this hash and returns its ID.
     pub fn add(&mut self, hash: u32) -> usize {
         if (self.count + 1) * 4 > self.slots.len() * 3 {

@@ -10,6 +10,7 @@ use std::ffi::{c_int, c_void};
 #[pyclass(module = "dscheck._engine", frozen)]
 pub enum SharedColumn {
     Int64(Vec<i64>),
+    Int32(Vec<i32>),
     UInt16(Vec<u16>),
     Bytes(Vec<u8>),
 }
@@ -24,6 +25,7 @@ impl SharedColumn {
     fn bytes(&self) -> (*const c_void, usize) {
         match self {
             Self::Int64(column) => (column.as_ptr().cast(), size_of_val(&column[..])),
+            Self::Int32(column) => (column.as_ptr().cast(), size_of_val(&column[..])),
             Self::UInt16(column) => (column.as_ptr().cast(), size_of_val(&column[..])),
             Self::Bytes(column) => (column.as_ptr().cast(), column.len()),
         }

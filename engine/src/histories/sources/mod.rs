@@ -1,0 +1,21 @@
+//! Splits tables into dictionary-encoded columns, without giving a meaning to their cells.
+//!
+//! The splitters handle well-formed input only. At anything else they give up, and Python's readers, which
+//! define the result and the error messages, read the file instead.
+//!
+//! * `cells`: the distinct cells of a column, and the builder of a column;
+//! * `stream`: feeds chunks to a splitter;
+//! * `delimited`, `objects`: the splitters of CSV and JSON;
+//! * `times`: plain numbers and ISO 8601 dates.
+
+mod cells;
+mod delimited;
+mod objects;
+mod stream;
+mod times;
+
+pub use cells::{Cells, ColumnBuilder, Kind};
+pub use delimited::{DelimitedSplitter, Dialect};
+pub use objects::{ObjectSplitter, split_fields};
+pub use stream::{Split, Splitter, Stream};
+pub use times::{Time, parse_integer, parse_time};

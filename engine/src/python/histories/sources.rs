@@ -1,0 +1,193 @@
+//! Bindings for the splitters of tables, and for the distinct cells of their columns.
+
+use crate::histories::sources::{
+    self, ColumnBuilder, DelimitedSplitter, Dialect, Kind, ObjectSplitter, Split, Stream, Time,
+    parse_integer, parse_time, split_fields,
+};
+use crate::python::histories::shared_column::SharedColumn;
+use crate::python::interrupts::check_memory;
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::{PyIndexError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::{PyList, PyMemoryView, PyString};
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<TableSplitter>()?;
+    module.add_class::<Cells>()
+}
+
+type Buffer<'py> = Bound<'py, PyMemoryView>;
+/// The codes of the rows, and the distinct cells.
+type Column<'py> = (Buffer<'py>, Cells);
+/// The names, the columns, the lines, and the rows that were set aside.
+type Table<'py> = (Vec<String>, Vec<Column<'py>>, Buffer<'py>, Vec<(i64, Vec<String>)>);
+
+fn export_column(py: Python<'_>, column: ColumnBuilder) -> PyResult<Column<'_>> {
+    let (codes, distinct) = column.finish();
+    Ok((SharedColumn::Int32(codes).into_memoryview(py)?, Cells(distinct)))
+}
+
+fn export_table(py: Python<'_>, table: Split) -> PyResult<Table<'_>> {
+    let columns =
+        table.columns.into_iter().map(|column| export_column(py, column)).collect::<PyResult<_>>()?;
+    Ok((table.names, columns, SharedColumn::Int64(table.lines).into_memoryview(py)?, table.set_aside))
+}
+
+/// Splits one file into columns, chunk by chunk.
+#[pyclass(module = "dscheck._engine")]
+pub struct TableSplitter {
+    /// `None` after giving up or finishing.
+    stream: Option<Stream>,
+}
+
+#[pymethods]
+impl TableSplitter {
+    #[staticmethod]
+    fn for_json() -> Self {
+        Self { stream: Some(Stream::new(Box::<ObjectSplitter>::default())) }
+    }
+
+    #[staticmethod]
+    #[pyo3(signature = (separator, headers, *, header_lines, skips_spaces, first_may_be_alone))]
+    fn for_csv(
+        separator: char,
+        headers: Vec<String>,
+        header_lines: i64,
+        skips_spaces: bool,
+        first_may_be_alone: bool,
+    ) -> Self {
+        let is_usual = separator == '\t' || (separator.is_ascii_graphic() && separator != '"');
+        let dialect =
+            Dialect { separator: separator as u8, skips_spaces, header_lines, headers, first_may_be_alone };
+        Self { stream: is_usual.then(|| Stream::new(Box::new(DelimitedSplitter::new(dialect)))) }
+    }
+
+    /// Returns false after giving up.
+    fn feed(&mut self, py: Python<'_>, chunk: &[u8]) -> PyResult<bool> {
+        let Some(stream) = &mut self.stream else { return Ok(false) };
+        check_memory(stream.code_bytes())?;
+        if py.detach(|| stream.feed(chunk)).is_none() {
+            self.stream = None;
+        }
+        Ok(self.stream.is_some())
+    }
+
+    fn finish<'py>(&mut self, py: Python<'py>) -> PyResult<Option<Table<'py>>> {
+        let Some(stream) = self.stream.take() else { return Ok(None) };
+        check_memory(stream.code_bytes())?;
+        py.detach(|| stream.finish()).map(|table| export_table(py, table)).transpose()
+    }
+}
+
+/// An immutable list of cells.
+#[pyclass(module = "dscheck._engine", frozen)]
+pub struct Cells(sources::Cells);
+
+#[pymethods]
+impl Cells {
+    #[staticmethod]
+    fn of_texts(texts: &Bound<'_, PyAny>) -> PyResult<Self> {
+        let mut cells = sources::Cells::default();
+        for text in texts.try_iter()? {
+            cells.push(Kind::Text, &text?.cast::<PyString>()?.to_string_lossy());
+        }
+        Ok(Self(cells))
+    }
+
+    /// Returns the column that has the cells of all parts as its rows.
+    #[staticmethod]
+    fn merge<'py>(py: Python<'py>, parts: Vec<PyRef<'py, Self>>) -> PyResult<Column<'py>> {
+        let mut column = ColumnBuilder::default();
+        parts.iter().flat_map(|part| part.0.iter()).for_each(|(kind, text)| column.push(kind, text));
+        export_column(py, column)
+    }
+
+    /// Returns a list of one missing cell.
+    #[staticmethod]
+    fn missing() -> Self {
+        let mut cells = sources::Cells::default();
+        cells.push(Kind::Missing, "");
+        Self(cells)
+    }
+
+    fn __len__(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns a range of cells as Python objects. `parse` is called with the JSON of the uncommon ones.
+    fn decode<'py>(
+        &self,
+        start: usize,
+        stop: usize,
+        missing: &Bound<'py, PyAny>,
+        parse: &Bound<'py, PyAny>,
+    ) -> PyResult<Bound<'py, PyList>> {
+        let py = parse.py();
+        let list = PyList::empty(py);
+        for index in start..stop.min(self.0.len()) {
+            let (kind, text) = self.0.get(index);
+            list.append(match kind {
+                Kind::Missing => missing.clone(),
+                Kind::Null => py.None().into_bound(py),
+                Kind::Text => text.into_bound_py_any(py)?,
+                Kind::Float => text.parse::<f64>()?.into_bound_py_any(py)?,
+                _ => match parse_integer(text) {
+                    Some(integer) => integer.into_bound_py_any(py)?,
+                    None => parse.call1((text,))?,
+                },
+            })?;
+        }
+        Ok(list)
+    }
+
+    /// Returns the cells at some indices, which are 32-bit integers.
+    fn take(&self, indices: &[u8]) -> PyResult<Self> {
+        let mut cells = sources::Cells::default();
+        for bytes in indices.chunks_exact(4) {
+            let index = u32::from_ne_bytes(bytes.try_into()?) as usize;
+            if index >= self.0.len() {
+                return Err(PyIndexError::new_err(index));
+            }
+            let (kind, text) = self.0.get(index);
+            cells.push(kind, text);
+        }
+        Ok(Self(cells))
+    }
+
+    fn kinds(&self) -> Vec<u8> {
+        self.0.iter().map(|(kind, _)| kind as u8).collect()
+    }
+
+    fn mark_empty(&self) -> Vec<u8> {
+        self.0.iter().map(|(_, text)| u8::from(text.is_empty())).collect()
+    }
+
+    /// Returns the value of each canonical integer, and the lowest 64-bit integer for any other cell.
+    fn integers<'py>(&self, py: Python<'py>) -> PyResult<Buffer<'py>> {
+        let values = self.0.iter().map(|(_, text)| parse_integer(text).unwrap_or(i64::MIN));
+        SharedColumn::Int64(values.collect()).into_memoryview(py)
+    }
+
+    /// Returns the fields of each cell's `Time`, which are zero for an empty cell, or `None` unless all are plain.
+    fn times<'py>(&self, py: Python<'py>) -> PyResult<Option<[Buffer<'py>; 3]>> {
+        let (mut whole, mut billionths, mut forms) = (Vec::new(), Vec::new(), Vec::new());
+        for (_, text) in self.0.iter() {
+            let parsed = if text.is_empty() { Some(Time::default()) } else { parse_time(text) };
+            let Some(time) = parsed else { return Ok(None) };
+            whole.push(time.whole);
+            billionths.push(time.billionths);
+            forms.extend([text.is_empty().into(), time.integer_digits, time.decimals, time.has_zone.into()]);
+        }
+        Ok(Some([
+            SharedColumn::Int64(whole).into_memoryview(py)?,
+            SharedColumn::Int64(billionths).into_memoryview(py)?,
+            SharedColumn::Bytes(forms).into_memoryview(py)?,
+        ]))
+    }
+
+    /// Splits the cells that are objects into columns, with one row per cell.
+    fn split_fields<'py>(&self, py: Python<'py>) -> PyResult<Table<'py>> {
+        let table = py.detach(|| split_fields(&self.0));
+        export_table(py, table.ok_or_else(|| PyValueError::new_err("a cell is not valid JSON"))?)
+    }
+}
