@@ -561,8 +561,8 @@ class Cells:
         The results are the whole parts and the billionths as int64, and four bytes per cell: whether it is
         empty, its digits before the point (0 for a date), its decimals, and whether it has a zone.
         """
-    def split_fields(self) -> _Table:
-        """Split the cells that are objects into columns, with one row per cell."""
+    def split_fields(self) -> _Table | None:
+        """Split the objects into columns, with one row per cell. Return None if they have very many names."""
 
 @final
 class Reader:

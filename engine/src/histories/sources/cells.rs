@@ -1,5 +1,6 @@
 //! The distinct cells of a column, stored as text, and the builder that interns them.
 
+use crate::hashing::FastMap;
 use crate::histories::table::{Table, hash_bytes};
 
 /// The type of a cell. Python's `sources/encoded_cells.py` lists the same numbers.
@@ -36,6 +37,12 @@ impl Cells {
         (self.kinds[index], &self.text[begin..self.ends[index]])
     }
 
+    #[inline]
+    fn has_at(&self, index: usize, kind: Kind, text: &str) -> bool {
+        let begin = index.checked_sub(1).map_or(0, |before| self.ends[before]);
+        self.kinds[index] == kind && self.text.as_bytes()[begin..self.ends[index]] == *text.as_bytes()
+    }
+
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (Kind, &str)> {
         (0..self.len()).map(|index| self.get(index))
     }
@@ -60,6 +67,8 @@ pub struct ColumnBuilder {
     codes: Vec<i32>,
     distinct: Cells,
     index: Table,
+    /// The codes of the cells that `pack` accepts, while there are few. It is faster than `index`.
+    short_cells: FastMap<u64, i32>,
     /// Rows that wait for the slot of their hash to arrive in the cache.
     pending: Cells,
     pending_hashes: Vec<u32>,
@@ -76,12 +85,17 @@ impl ColumnBuilder {
 
     #[inline]
     pub fn push(&mut self, kind: Kind, text: &str) {
-        let hash = hash_bytes(kind as u8, text.as_bytes());
+        let hash = || hash_bytes(kind as u8, text.as_bytes());
         if self.distinct.len() <= CACHED_CELLS {
-            return self.intern(hash, kind, text);
+            let packed = pack(kind, text);
+            if let Some(&code) = packed.and_then(|packed| self.short_cells.get(&packed)) {
+                return self.codes.push(code);
+            }
+            self.intern(hash(), kind, text);
+            return self.short_cells.extend(packed.zip(self.codes.last().copied()));
         }
         self.pending.push(kind, text);
-        self.pending_hashes.push(hash);
+        self.pending_hashes.push(hash());
         if self.pending.len() == BATCH_ROWS {
             self.flush();
         }
@@ -116,13 +130,20 @@ impl ColumnBuilder {
 
     #[inline]
     fn intern(&mut self, hash: u32, kind: Kind, text: &str) {
-        let found = self.index.find(hash, |code| self.distinct.get(code) == (kind, text));
+        let found = self.index.find(hash, |code| self.distinct.has_at(code, kind, text));
         let code = found.unwrap_or_else(|| {
             self.distinct.push(kind, text);
             self.index.add(hash)
         });
         self.codes.push(code as i32);
     }
+}
+
+/// Returns a number that identifies a cell of at most seven bytes.
+#[inline]
+fn pack(kind: Kind, text: &str) -> Option<u64> {
+    let bytes = || text.bytes().fold(0, |word, byte| word << 8 | u64::from(byte));
+    (text.len() < 8).then(|| bytes() << 8 | (text.len() as u64) << 4 | kind as u64)
 }
 
 #[cfg(test)]

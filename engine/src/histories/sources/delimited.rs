@@ -31,7 +31,8 @@ enum Stop {
 }
 
 impl DelimitedSplitter {
-    pub fn new(dialect: Dialect) -> Self {
+    pub fn new(mut dialect: Dialect) -> Self {
+        dialect.headers.iter_mut().for_each(|header| *header = trim(header).to_owned());
         Self { dialect, line: 0 }
     }
 
@@ -72,12 +73,12 @@ impl DelimitedSplitter {
     /// Returns false for a row that may be a comment, a footer or the header again.
     fn is_data(&self, row: &[Cow<str>]) -> bool {
         let headers = &self.dialect.headers;
-        let is_header = |cell: &Cow<str>| headers.iter().any(|header| trim(header) == trim(cell));
+        let is_header = |cell: &str| headers.iter().any(|header| header == cell);
         let first_filled = usize::from(!self.dialect.first_may_be_alone);
         row.len() == headers.len()
             && !row[0].starts_with("# ")
             && row[first_filled..].iter().any(|cell| !cell.is_empty())
-            && !row.iter().all(is_header)
+            && !row.iter().all(|cell| is_header(trim(cell)))
     }
 }
 

@@ -11,6 +11,8 @@ use std::collections::HashMap;
 
 /// An error this close to the end of a chunk may be due to the cut, such as in `fal` or `\u00`.
 const LONGEST_TOKEN: usize = 16;
+/// Objects with more names are likely to be values, and a column for each name would take too much memory.
+const MAX_NESTED_NAMES: usize = 256;
 
 struct Field<'a> {
     name: Cow<'a, str>,
@@ -95,7 +97,7 @@ impl Splitter for ObjectSplitter {
     }
 }
 
-/// Splits the cells that are objects, with one row per cell. Returns `None` if an object is not valid.
+/// Splits the cells that are objects, with one row per cell. Returns `None` if they have too many names.
 pub fn split_fields(cells: &Cells) -> Option<Split> {
     let (mut splitter, mut table) = (ObjectSplitter::default(), Split::default());
     let mut fields = Vec::new();
@@ -103,6 +105,9 @@ pub fn split_fields(cells: &Cells) -> Option<Split> {
         fields.clear();
         if kind == Kind::Object {
             scan_fields(&mut Text::new(object, true, true), &mut fields, 0)?;
+        }
+        if table.names.len() + fields.len() > MAX_NESTED_NAMES {
+            return None;
         }
         splitter.add_row(&fields, 0, &mut table)?;
     }

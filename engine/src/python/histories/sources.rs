@@ -7,7 +7,7 @@ use crate::histories::sources::{
 use crate::python::histories::shared_column::SharedColumn;
 use crate::python::interrupts::check_memory;
 use pyo3::IntoPyObjectExt;
-use pyo3::exceptions::{PyIndexError, PyValueError};
+use pyo3::exceptions::PyIndexError;
 use pyo3::prelude::*;
 use pyo3::types::{PyList, PyMemoryView, PyString};
 
@@ -186,8 +186,7 @@ impl Cells {
     }
 
     /// Splits the cells that are objects into columns, with one row per cell.
-    fn split_fields<'py>(&self, py: Python<'py>) -> PyResult<Table<'py>> {
-        let table = py.detach(|| split_fields(&self.0));
-        export_table(py, table.ok_or_else(|| PyValueError::new_err("a cell is not valid JSON"))?)
+    fn split_fields<'py>(&self, py: Python<'py>) -> PyResult<Option<Table<'py>>> {
+        py.detach(|| split_fields(&self.0)).map(|table| export_table(py, table)).transpose()
     }
 }

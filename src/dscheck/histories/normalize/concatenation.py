@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+from array import array
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
+import numpy as np
+
 from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import MISSING
 from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.locations import get_line_offset
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.rows import Rows
+from dscheck.histories.sources.column import MISSING, Column
 
 _FILE_COLUMN: Final = "file name"
 _TIME_ROLES: Final = {"time", "invoked", "returned"}
@@ -48,7 +52,7 @@ def concatenate(parts: Sequence[Rows], mapping: Mapping[str, str]) -> tuple[Rows
     if "process" not in roles[0]:
         mapping["process"] = _FILE_COLUMN
         for table, part, name in zip(tables, parts, names, strict=True):
-            table[_FILE_COLUMN] = [name] * len(part.lines)
+            table[_FILE_COLUMN] = Column.repeat(name, len(part.lines))
     if not _list_shared(tables, mapping.get("process") or roles[0]["process"]):
         for role in roles[0].keys() & {"call", "transaction"}:
             _qualify_shared_ids(tables, roles[0][role], names)
@@ -57,14 +61,15 @@ def concatenate(parts: Sequence[Rows], mapping: Mapping[str, str]) -> tuple[Rows
         raise HistoryError(problem, fix="if each file is a process, use {columns=process=}")
     headers = list(dict.fromkeys(chain.from_iterable(tables)))
     columns = [
-        [
-            cell
+        Column.concatenate(
+            table.get(name) or Column.repeat(MISSING, len(part.lines))
             for table, part in zip(tables, parts, strict=True)
-            for cell in table.get(name) or [MISSING] * len(part.lines)
-        ]
+        )
         for name in headers
     ]
-    lines = [offset + line for offset, part in zip(offsets, parts, strict=True) for line in part.lines]
+    lines = array("q")
+    for offset, part in zip(offsets, parts, strict=True):
+        lines.frombytes((offset + np.asarray(part.lines, np.int64)).tobytes())
     return Rows(headers, columns, lines, report, truncated_rows), mapping
 
 
@@ -104,17 +109,20 @@ def _name_files(paths: Sequence[Path]) -> list[str]:
     return names if len(set(names)) == len(paths) else list(map(str, paths))
 
 
-def _list_shared(tables: Sequence[Mapping[str, Sequence[Any]]], header: str) -> set[str]:
+def _list_shared(tables: Sequence[Mapping[str, Column]], header: str) -> set[str]:
     """Return the cells of a column that occur in several files."""
-    counts = Counter(cell for table in tables for cell in set(map(str, table.get(header, ()))))
+    columns = [table[header] for table in tables if header in table]
+    counts = Counter(cell for column in columns for cell in set(map(str, column.distinct)))
     return {cell for cell, count in counts.items() if count > 1} - {"", "None", str(MISSING)}
 
 
-def _qualify_shared_ids(
-    tables: Sequence[dict[str, Sequence[Any]]], header: str, names: Sequence[str]
-) -> None:
+def _qualify_shared_ids(tables: Sequence[dict[str, Column]], header: str, names: Sequence[str]) -> None:
     """Prefix ids with their file where clients have each counted their own calls or transactions."""
     shared = _list_shared(tables, header)
     for table, name in zip(tables, names, strict=True):
         if shared and header in table:
-            table[header] = [f"{name}/{cell}" if str(cell) in shared else cell for cell in table[header]]
+            table[header] = table[header].recode(partial(_qualify_id, name, shared))
+
+
+def _qualify_id(file: str, shared: set[str], cell: Any) -> Any:
+    return f"{file}/{cell}" if str(cell) in shared else cell

@@ -54,7 +54,7 @@ def collect_vocabulary(objects: Iterable[Mapping[str, Any]], mapping: Mapping[st
     sample = list(islice(filter(None, objects), _SAMPLE_OBJECTS))
     headers = list({name: None for row in sample for name in row})
     vocabulary = Vocabulary()
-    vocabulary.add(headers, [[row.get(name, "") for name in headers] for row in sample], mapping)
+    vocabulary.add(headers, [[row.get(name, "") for row in sample] for name in headers], mapping)
     return vocabulary
 
 

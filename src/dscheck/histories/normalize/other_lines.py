@@ -40,15 +40,17 @@ class Vocabulary:
         default_factory=lambda: {name for role in _DECISIVE_ROLES for name in ROLES[role]}
     )
 
-    def add(self, headers: Sequence[str], rows: Sequence[Sequence[Any]], mapping: Mapping[str, str]) -> None:
-        """Add the words of some rows."""
+    def add(
+        self, headers: Sequence[str], columns: Sequence[Iterable[Any]], mapping: Mapping[str, str]
+    ) -> None:
+        """Add the words of some cells."""
         present = {role: name for role, name in mapping.items() if name in headers}
         for role, index in assign_roles(headers, present).columns.items():
             if role in _DECISIVE_ROLES:
                 self.fields.add(headers[index].strip().lower())
             if role in ("function", "process", "key"):
                 words = self.functions if role == "function" else self.operands
-                words.update(_normalise_words({str(row[index]) for row in rows}))
+                words.update(_normalise_words(set(map(str, columns[index]))))
 
     def resembles_operation(self, line: str) -> bool:
         """Return whether a line has part of an object, two operation fields, or a function and operand."""

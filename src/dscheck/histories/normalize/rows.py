@@ -9,15 +9,20 @@ from __future__ import annotations
 import csv
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import chain, islice
-from typing import Any, Final, NamedTuple
+from pathlib import Path
+from typing import Final, NamedTuple
 
+from dscheck._engine import TableSplitter
 from dscheck.common.formatting import plural
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.files import read_lines
 from dscheck.histories.formats.columns.mapping import ROLES, assign_roles, is_history
 from dscheck.histories.normalize.other_lines import IGNORE_FIX, Vocabulary, drop_other_line, refuse_line
 from dscheck.histories.normalize.report import REPEATED_HEADER, Report
+from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.splitting import split_file
 
 Row = tuple[int, list[str]]
 """A line number and the cells of that line."""
@@ -55,7 +60,7 @@ class Rows:
     """The cells of one file by column, and the line of each row."""
 
     headers: Sequence[str]
-    columns: Sequence[Sequence[Any]]
+    columns: Sequence[Column]
     lines: Sequence[int]
     report: Report
     truncated_rows: int = 0
@@ -107,8 +112,10 @@ def is_decoration(line: str) -> bool:
     return bool(_DECLARATION.fullmatch(line) or _RULE.fullmatch(line))
 
 
-def split_table(lines: Iterator[str], mapping: Mapping[str, str], report: Report) -> Rows:
-    """Parse the lines of a table, which include their line ends. Raises HistoryError if it is malformed."""
+def load_text_table(path: Path, mapping: Mapping[str, str]) -> Rows:
+    """Return the cells of a file. Raises HistoryError if it is malformed."""
+    csv.field_size_limit(_MAX_CELL_LENGTH)
+    lines = read_lines(path)
     start = list(islice(lines, _MAX_TITLE_LINES))
     header = find_header(start, mapping) or take_first_line(start)
     titles = [
@@ -116,7 +123,33 @@ def split_table(lines: Iterator[str], mapping: Mapping[str, str], report: Report
         for number, line in enumerate(start[: header.offset], 1)
         if not is_decoration(line)
     ]
-    return collect_rows(header.names, titles, split_rows(chain(start, lines), header), mapping, report)
+    if header.names and header.separator not in _BARS:
+        rows = _split_in_engine(path, header, start[header.offset], titles, mapping)
+        if rows is not None:
+            return rows
+    return collect_rows(header.names, titles, split_rows(chain(start, lines), header), mapping, Report(path))
+
+
+def _split_in_engine(
+    path: Path, header: Header, header_line: str, titles: Sequence[Row], mapping: Mapping[str, str]
+) -> Rows | None:
+    """Return what `collect_rows` would, or None if the file is malformed or unusual."""
+    splitter = TableSplitter.for_csv(
+        header.separator,
+        header.names,
+        header_lines=header.offset + 1,
+        skips_spaces=_has_spaces(header_line, header.separator),
+        first_may_be_alone=_may_first_cell_be_alone(header.names, mapping),
+    )
+    split = split_file(path, splitter)
+    if split is None:
+        return None
+    rest = _classify_rows(header.names, split.set_aside, mapping)
+    if rest.cells or rest.is_reordered:
+        return None
+    rows = Rows(header.names, split.columns, split.lines, Report(path))
+    _drop_other_rows(rows, titles, rest, mapping)
+    return rows
 
 
 def split_rows(lines: Iterator[str], header: Header) -> Iterator[Row]:
@@ -128,48 +161,71 @@ def split_rows(lines: Iterator[str], header: Header) -> Iterator[Row]:
 
 
 def collect_rows(
-    headers: list[str], titles: Iterable[Row], rows: Iterable[Row], mapping: Mapping[str, str], report: Report
+    headers: list[str], titles: Sequence[Row], rows: Iterable[Row], mapping: Mapping[str, str], report: Report
 ) -> Rows:
     """Separate the data from repeated headers, comments and footers. Raises HistoryError for damaged rows."""
-    width, names = len(headers), {name.strip() for name in headers}
-    first_cells = {variant for name in headers for variant in (name, name.strip(), f"\ufeff{name.strip()}")}
+    classified = _classify_rows(headers, rows, mapping)
+    columns = list(zip(*classified.cells, strict=True)) or [() for _ in headers]
+    table = Rows(headers, list(map(Column.of, columns)), classified.lines, report)
+    _drop_other_rows(table, titles, classified, mapping)
+    return table
+
+
+@dataclass(slots=True)
+class _ClassifiedRows:
+    """The rows below a header: data, the header again, and others."""
+
+    cells: list[list[str]] = field(default_factory=list)
+    lines: list[int] = field(default_factory=list)
+    repeated_headers: int = 0
+    is_reordered: bool = False
+    """Whether a repeated header has the columns in another order."""
+    others: list[Row] = field(default_factory=list)
+
+
+def _may_first_cell_be_alone(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
     roles = assign_roles(headers, mapping).columns
-    may_be_alone = width < 3 or 0 in (roles.get("function"), roles.get("micro"))
-    cells: list[list[str]] = []
-    lines: list[int] = []
-    others, order = list(titles), None
-    title_lines = {number for number, _ in others}
+    return len(headers) < 3 or 0 in (roles.get("function"), roles.get("micro"))
+
+
+def _classify_rows(headers: list[str], rows: Iterable[Row], mapping: Mapping[str, str]) -> _ClassifiedRows:
+    width, names = len(headers), [name.strip() for name in headers]
+    first_cells = {variant for name in headers for variant in (name, name.strip(), f"\ufeff{name.strip()}")}
+    may_be_alone = _may_first_cell_be_alone(headers, mapping)
+    result, order = _ClassifiedRows(), None
     for number, row in rows:
         if (
             len(row) != width
+            or not row
             or row[0][:2] == "# "
             or not (row[1 % width] or any(row[1:]) or (may_be_alone and row[0]))
         ):
-            others += [(number, row)] * any(map(str.strip, row))
-        elif row[0] in first_cells and set(again := [cell.strip("\ufeff ") for cell in row]) == names:
-            report.dropped[REPEATED_HEADER] += 1
-            is_same = again == [name.strip() for name in headers]
-            order = None if is_same else [again.index(name.strip()) for name in headers]
+            if any(map(str.strip, row)):
+                result.others.append((number, row))
+        elif row[0] in first_cells and set(again := [cell.strip("\ufeff ") for cell in row]) == set(names):
+            order = None if again == names else [again.index(name) for name in names]
+            result.repeated_headers += 1
+            result.is_reordered |= order is not None
         else:
-            cells.append([row[index] for index in order] if order else row)
-            lines.append(number)
-    if others:
-        _drop_other_rows(others, title_lines, headers, cells, mapping, report)
-    return Rows(headers, list(zip(*cells, strict=True)) or [() for _ in headers], lines, report)
+            result.cells.append([row[index] for index in order] if order else row)
+            result.lines.append(number)
+    return result
 
 
 def _drop_other_rows(
-    others: Sequence[Row],
-    title_lines: set[int],
-    headers: list[str],
-    cells: Sequence[list[str]],
-    mapping: Mapping[str, str],
-    report: Report,
+    table: Rows, titles: Sequence[Row], classified: _ClassifiedRows, mapping: Mapping[str, str]
 ) -> None:
+    """Count the rows that are not data. Raises HistoryError for one that may be a damaged operation."""
+    headers, report = table.headers, table.report
+    if classified.repeated_headers:
+        report.dropped[REPEATED_HEADER] += classified.repeated_headers
+    others, title_lines = [*titles, *classified.others], {number for number, _ in titles}
+    if not others:
+        return
     vocabulary = Vocabulary()
-    vocabulary.add(headers, cells, mapping)
+    vocabulary.add(headers, [column.distinct for column in table.columns], mapping)
     words = vocabulary.functions | vocabulary.operands
-    first_cells = {row[0] for row in cells}
+    first_cells = dict.fromkeys(table.columns[0].distinct if headers else ())
     beginnings = {cell[:end] for cell in islice(first_cells, 1000) for end in range(1, min(len(cell), 40))}
     for number, row in others:
         filled = [cell.strip() for cell in row if cell.strip()]

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from decimal import Decimal
 from functools import cached_property
 from itertools import chain
 from typing import Any, Final, overload
@@ -11,31 +11,26 @@ from typing import Any, Final, overload
 import numpy as np
 import numpy.typing as npt
 
+from dscheck._engine import Cells
+from dscheck.histories.sources.encoded_cells import MISSING as MISSING
+from dscheck.histories.sources.encoded_cells import EncodedCells
 from dscheck.histories.sources.plain_times import PlainTimes, parse_plain_times
 
 Codes = npt.NDArray[np.int32]
 Mask = npt.NDArray[np.bool_]
 
 
-class _Missing(str):
-    """The type of `MISSING`, which equals the empty string but is distinct from it by identity."""
-
-    __slots__ = ()
-
-
-MISSING: Final = _Missing()
-"""The cell of a field that a row omits, as opposed to one that is empty or null."""
-
 _EXACT_TYPES: Final = {str, int, bytes, type(None)}
 """Cells of these types are equal only if they are the same."""
-_INTEGER: Final = re.compile(r"-?[1-9][0-9]{0,18}|0")
+_NO_INTEGER: Final = -(2**63)
 
 
 class Column(Sequence[Any]):
     """An immutable sequence of cells, in which row `i` has the cell `distinct[codes[i]]`.
 
     `distinct` is in the order of first occurrence, and all of it is used. Cells that are equal but differ in
-    type or spelling are distinct, such as 1, True and 1.0, or "" and MISSING.
+    type or spelling are distinct, such as 1, True and 1.0, or "" and MISSING. Lists and maps from a file
+    are compared as text, so two of them may be distinct although they are equal.
     """
 
     def __init__(self, codes: Codes, distinct: Sequence[Any]) -> None:
@@ -57,6 +52,11 @@ class Column(Sequence[Any]):
         return cls(np.fromiter(map(code_of.__getitem__, keys), np.int32, len(cells)), distinct)
 
     @classmethod
+    def from_engine(cls, codes: memoryview, distinct: Cells) -> Column:
+        """Wrap a column of the engine, without copying or decoding it."""
+        return cls(np.frombuffer(codes, np.int32), EncodedCells(distinct))
+
+    @classmethod
     def repeat(cls, cell: Any, count: int) -> Column:
         """Return a column with the same cell in each of `count` rows."""
         return cls(np.zeros(count, np.int32), [cell] if count else [])
@@ -65,7 +65,11 @@ class Column(Sequence[Any]):
     def concatenate(cls, parts: Iterable[Sequence[Any]]) -> Column:
         """Return the rows of several columns, one after another."""
         columns = list(map(cls.of, parts))
-        merged = cls.of(chain.from_iterable(column.distinct for column in columns))
+        encoded = [cells for column in columns if (cells := column._get_engine_cells()) is not None]
+        if len(encoded) == len(columns):
+            merged = cls.from_engine(*Cells.merge(encoded))
+        else:
+            merged = cls.of(chain.from_iterable(column.distinct for column in columns))
         starts = np.cumsum([0, *(len(column.distinct) for column in columns)])
         codes = [merged.codes[start + column.codes] for start, column in zip(starts, columns, strict=False)]
         return cls(np.concatenate([np.zeros(0, np.int32), *codes]), merged.distinct)
@@ -97,6 +101,8 @@ class Column(Sequence[Any]):
     @cached_property
     def types(self) -> set[type]:
         """The types of the cells. MISSING has its own."""
+        if isinstance(self.distinct, EncodedCells):
+            return self.distinct.list_types()
         return set(map(type, self.distinct))
 
     def map(self, function: Callable[[Any], Any], dtype: npt.DTypeLike = object) -> npt.NDArray[Any]:
@@ -112,20 +118,36 @@ class Column(Sequence[Any]):
     def take(self, rows: npt.NDArray[Any] | Sequence[int] | slice) -> Column:
         """Return the column of some rows, given as indices, a mask or a slice."""
         codes = self.codes[rows if isinstance(rows, np.ndarray | slice) else list(rows)]
+        if 16 * len(codes) < len(self.distinct):  # a sample should not cost as much as the whole column
+            few = Column.of(codes.tolist())
+            return Column(few.codes, self._take_distinct(np.array(few.distinct, np.int32)))
         positions = np.arange(len(codes), dtype=np.int32)
         first = np.full(len(self.distinct), len(codes), np.int32)
         np.minimum.at(first, codes, positions)
         used = codes[first[codes] == positions]
         renumbered = np.zeros(len(self.distinct), np.int32)
         renumbered[used] = positions[: len(used)]
-        return Column(renumbered[codes], [self.distinct[code] for code in used.tolist()])
+        return Column(renumbered[codes], self._take_distinct(used))
+
+    def replace(self, rows: Mask, cell: Any) -> Column:
+        """Return a copy that has `cell` in the rows of a mask."""
+        both = Column.concatenate([self.take(~rows), [cell]])
+        return both.take(np.where(rows, len(both) - 1, np.cumsum(~rows) - 1))
+
+    def mark_type(self, cell_type: type) -> Mask:
+        """Return a mask of the rows whose cell has exactly this type."""
+        if isinstance(self.distinct, EncodedCells):
+            return self.distinct.mark_type(cell_type)[self.codes]
+        return self.map(lambda cell: type(cell) is cell_type, np.bool_)
 
     def mark_missing(self) -> Mask:
         """Return a mask of the rows whose cell is MISSING."""
-        return self.map(lambda cell: cell is MISSING, np.bool_)
+        return self.mark_type(type(MISSING))
 
     def mark_empty(self) -> Mask:
         """Return a mask of the rows whose cell is MISSING, None or the empty string."""
+        if isinstance(self.distinct, EncodedCells):
+            return np.frombuffer(self.distinct.cells.mark_empty(), np.bool_)[self.codes]
         return self.map(lambda cell: cell is None or (isinstance(cell, str) and not cell), np.bool_)
 
     def distinct_integers(self) -> tuple[Mask, npt.NDArray[np.int64]]:
@@ -133,12 +155,9 @@ class Column(Sequence[Any]):
 
         An integer is an int, or a string in canonical form: "7", but not "007", "+7" or "-0".
         """
-        texts = (str(cell) if type(cell) in (int, str) else "" for cell in self.distinct)
-        numbers = [
-            int(text) if _INTEGER.fullmatch(text) and abs(int(text)) < 2**63 else None for text in texts
-        ]
-        mask = np.array([number is not None for number in numbers], np.bool_)
-        return mask, np.array([number or 0 for number in numbers], np.int64)
+        values = np.frombuffer(self._texts.integers(), np.int64)
+        mask = values != _NO_INTEGER
+        return mask, np.where(mask, values, 0)
 
     def plain_times(self) -> PlainTimes | None:
         """Return the times of the rows, or None unless all cells are plain numbers, or all plain dates.
@@ -149,7 +168,35 @@ class Column(Sequence[Any]):
 
     @cached_property
     def _plain_times(self) -> PlainTimes | None:
-        return parse_plain_times(self.distinct, self.codes)
+        return parse_plain_times(self._texts, self.codes)
+
+    @cached_property
+    def _texts(self) -> Cells:
+        """The distinct cells in the engine, for parsing numbers and dates."""
+        if isinstance(self.distinct, EncodedCells):
+            return self.distinct.cells
+        return Cells.of_texts(self.distinct if self.types <= {str} else map(_format_scalar, self.distinct))
+
+    def _get_engine_cells(self) -> Cells | None:
+        if isinstance(self.distinct, EncodedCells):
+            return self.distinct.cells
+        return Cells.missing() if len(self.distinct) == 1 and self.distinct[0] is MISSING else None
+
+    def _take_distinct(self, codes: Codes) -> Sequence[Any]:
+        if isinstance(self.distinct, EncodedCells):
+            return self.distinct.take(codes)
+        return list(map(self.distinct.__getitem__, codes.tolist()))
+
+
+def _format_scalar(cell: Any) -> str:
+    """Return the text of a string or a number, "" for None, and a placeholder for any other cell."""
+    if isinstance(cell, str):
+        return cell
+    if type(cell) is int:
+        return str(cell) if cell.bit_length() < 64 else "?"
+    if type(cell) is float:
+        return np.format_float_positional(cell, trim="0") if "e" in (text := repr(cell)) else text
+    return "" if cell is None else str(cell) if isinstance(cell, Decimal) else "?"
 
 
 def _make_key(cell: Any) -> Hashable:
@@ -157,6 +204,8 @@ def _make_key(cell: Any) -> Hashable:
     kind = type(cell)
     if kind in _EXACT_TYPES:
         return cell  # type: ignore[no-any-return]
+    if kind is float:
+        return cell if 0 < cell % 1 < 1 else (kind, repr(cell))  # a whole float equals an int
     if kind is list or kind is tuple:
         return kind, *map(_make_key, cell)
     if kind is dict:

@@ -9,6 +9,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.rows import Rows
 from dscheck.histories.size_limits import current_limits
+from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional
 
 PARQUET_MAGIC: Final = b"PAR1"
@@ -28,7 +29,7 @@ def load_parquet(path: Path) -> Rows:
             lines = range(1, file.metadata.num_rows + 1)
     except (pyarrow.ArrowException, OSError, UnicodeDecodeError, ValueError, OverflowError) as error:
         raise HistoryError(f"pyarrow cannot read the file: {str(error)[:200]}", file=path) from None
-    return Rows(headers, cells, lines, Report(path))
+    return Rows(headers, list(map(Column.of, cells)), lines, Report(path))
 
 
 def _estimate_decoded_size(metadata: Any) -> int:

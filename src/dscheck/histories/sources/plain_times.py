@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
-from decimal import Decimal
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 import numpy as np
 import numpy.typing as npt
 
+from dscheck._engine import Cells
+
 _BILLION: Final = 10**9
 _TIME_LIMIT_NS: Final = 2**62
-_NUMBER: Final = re.compile(r"(0|[1-9][0-9]{0,18})(?:\.([0-9]{1,9}))?")
-_DATE: Final = re.compile(
-    r"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(?:[.,](\d{1,9}))?(Z| UTC|[+-]\d\d(?::?[0-5]\d)?)?", re.ASCII
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,37 +50,23 @@ class PlainTimes:
         return None if rest.any() else self.whole * unit_ns + fraction
 
 
-def parse_plain_times(distinct: Sequence[Any], codes: npt.NDArray[np.int32]) -> PlainTimes | None:
+def parse_plain_times(distinct: Cells, codes: npt.NDArray[np.int32]) -> PlainTimes | None:
     """Return the times of the rows of a column, or None if they are not all plain and of one kind."""
-    parsed = []
-    for cell in distinct:
-        text = "" if cell is None else str(cell) if isinstance(cell, str | int | float | Decimal) else "?"
-        if not text:
-            parsed.append((-1, 0, 0, 0, 0))
-        elif (number := _NUMBER.fullmatch(text)) and int(number[1]) < 2**63:
-            digits = number[2] or ""
-            parsed.append((len(number[1]), int(number[1]), int(digits.ljust(9, "0")), len(digits), 0))
-        elif match := _DATE.fullmatch(text):
-            digits, zone = match[2] or "", (match[3] or "").replace(" UTC", "Z")
-            try:
-                date = datetime.fromisoformat(match[1] + zone)
-            except ValueError:
-                return None
-            seconds = int((date if zone else date.replace(tzinfo=UTC)).timestamp())
-            parsed.append((0, seconds, int(digits.ljust(9, "0")), len(digits), bool(zone)))
-        else:
-            return None
-    sizes, whole, billionths, decimals, zones = np.array(parsed, np.int64).reshape(-1, 5).T
-    integer_digits = frozenset(np.unique(sizes).tolist()) - {-1}
+    parsed = distinct.times()
+    if parsed is None:
+        return None
+    whole, billionths = (np.frombuffer(part, np.int64) for part in parsed[:2])
+    is_empty, sizes, decimals, has_zone = np.frombuffer(parsed[2], np.uint8).reshape(-1, 4).T
+    integer_digits = frozenset(np.flatnonzero(np.bincount(sizes[is_empty == 0])).tolist())
     if 0 in integer_digits and len(integer_digits) > 1:
         return None
     most = int(decimals.max(initial=0))
     return PlainTimes(
         "date" if 0 in integer_digits else "decimal" if most else "integer",
-        (sizes < 0)[codes],
+        (is_empty > 0)[codes],
         whole[codes],
         billionths[codes],
-        (zones > 0)[codes],
+        (has_zone > 0)[codes],
         integer_digits,
         most,
     )

@@ -18,13 +18,11 @@ import numpy.typing as npt
 
 from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import read_lines
 from dscheck.histories.formats.columns.cells import format_cell
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import INFO, NEVER, History
-from dscheck.histories.normalize.report import Report
-from dscheck.histories.normalize.rows import Rows, find_header, split_table
+from dscheck.histories.normalize.rows import Rows, find_header, load_text_table
 from dscheck.histories.normalize.text import is_binary
 
 NAME: Final = "csv"
@@ -46,7 +44,7 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
 
 def load_rows(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Rows:
     """Return the cells of the file."""
-    return split_table(read_lines(path), parse_mapping(columns), Report(path))
+    return load_text_table(path, parse_mapping(columns))
 
 
 def write(history: History, file: IO[str]) -> None:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-from dscheck.histories.formats.columns.cells import MISSING
+from dscheck._engine import TableSplitter
 from dscheck.histories.formats.columns.mapping import assign_roles, is_history
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.table_files import read_rows
@@ -19,6 +19,8 @@ from dscheck.histories.formats.json_objects import Object, parse_first_objects, 
 from dscheck.histories.history import History
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.rows import Rows
+from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.sources.splitting import split_file
 
 NAME: Final = "json"
 SUMMARY: Final = "JSON logs of services: one object per row; map fields with --columns"
@@ -81,14 +83,17 @@ def read(
 
 def load_rows(path: Path, *, columns: object = None, truncated: bool | None = None) -> Rows:
     """Return the cells of the file, which do not depend on `columns`."""
+    split = split_file(path, TableSplitter.for_json())
+    if split is not None:
+        return Rows(split.names, split.columns, split.lines, Report(path))
     rows, lines, is_truncated = read_objects(path, truncated=bool(truncated))
     return Rows(*_transpose(rows), lines, Report(path), truncated_rows=int(is_truncated))
 
 
-def _transpose(rows: Sequence[Object]) -> tuple[list[str], list[list[Any]]]:
+def _transpose(rows: Sequence[Object]) -> tuple[list[str], list[Column]]:
     """Return the headers, and the cells of each column."""
     headers = list(dict.fromkeys(name for row in rows for name in row))
-    return headers, [[row.get(name, MISSING) for row in rows] for name in headers]
+    return headers, [Column.of([row.get(name, MISSING) for row in rows]) for name in headers]
 
 
 __all__ = ["NAME", "SUMMARY", "load_rows", "read", "recognises"]

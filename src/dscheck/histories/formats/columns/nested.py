@@ -7,10 +7,12 @@ value.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from functools import cached_property
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.cells import MISSING
 from dscheck.histories.formats.columns.mapping import ROLES, assign_roles
+from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.sources.encoded_cells import EncodedCells
 
 _VALUE_HEADERS: Final = {*ROLES["key"], *ROLES["value"]}
 """A map under one of these headers is a value."""
@@ -18,29 +20,60 @@ _VALUE_HEADERS: Final = {*ROLES["key"], *ROLES["value"]}
 
 def flatten_columns(
     headers: Sequence[str], columns: Sequence[Sequence[Any]], mapped_headers: Collection[str] = ()
-) -> Iterator[tuple[str, Sequence[Any]]]:
+) -> Iterator[tuple[str, Column]]:
     """Yield (header, cells), expanding nested columns. The user mapped `mapped_headers`."""
-    for header, column in zip(headers, columns, strict=True):
-        maps = [cell for cell in column if type(cell) is dict]
-        names = list(dict.fromkeys(name for cell in maps for name in cell))
-        if not _is_nested(header, names, maps, mapped_headers):
+    for header, column in zip(headers, map(Column.of, columns), strict=True):
+        maps = _Maps(column)
+        if dict not in column.types or not _is_nested(header, maps, mapped_headers):
             yield header, column
             continue
-        rest = [MISSING if type(cell) is dict else cell for cell in column]
-        if any(cell is not MISSING and cell is not None for cell in rest):
-            yield header, rest
-        parts = [cell if type(cell) is dict else {} for cell in column]
-        subcolumns = [[part.get(name, MISSING) for part in parts] for name in names]
-        yield from flatten_columns([f"{header}.{name}" for name in names], subcolumns, mapped_headers)
+        if column.types - {dict, type(MISSING), type(None)}:
+            yield header, column.replace(column.mark_type(dict), MISSING)
+        subheaders = [f"{header}.{name}" for name in maps.names]
+        yield from flatten_columns(subheaders, list(map(maps.extract, maps.names)), mapped_headers)
 
 
-def _is_nested(
-    header: str, names: Sequence[str], maps: Sequence[dict[str, Any]], mapped_headers: Collection[str]
-) -> bool:
+class _Maps:
+    """The cells of a column that are maps."""
+
+    def __init__(self, column: Column) -> None:
+        self._column = column
+
+    @cached_property
+    def names(self) -> list[str]:
+        if self._fields is not None:
+            return list(self._fields)
+        return list(dict.fromkeys(name for cell in self._iter_maps() for name in cell))
+
+    def contain_maps(self) -> bool:
+        if self._fields is not None:
+            return any(dict in field.types for field in self._fields.values())
+        return any(type(item) is dict for cell in self._iter_maps() for item in cell.values())
+
+    def extract(self, name: str) -> Column:
+        """Return the column of one field."""
+        if self._fields is not None:
+            return Column(self._fields[name].codes[self._column.codes], self._fields[name].distinct)
+        return self._column.recode(lambda cell: cell.get(name, MISSING) if type(cell) is dict else MISSING)
+
+    def _iter_maps(self) -> Iterator[dict[str, Any]]:
+        return (cell for cell in self._column.distinct if type(cell) is dict)
+
+    @cached_property
+    def _fields(self) -> dict[str, Column] | None:
+        """The fields of the distinct cells, if the engine can split them."""
+        distinct = self._column.distinct
+        table = distinct.cells.split_fields() if isinstance(distinct, EncodedCells) else None
+        if table is None:
+            return None
+        names, columns, _, _ = table
+        return {name: Column.from_engine(*column) for name, column in zip(names, columns, strict=True)}
+
+
+def _is_nested(header: str, maps: _Maps, mapped_headers: Collection[str]) -> bool:
     """Return whether a column's maps are groups of fields rather than values."""
     if any(name.startswith(f"{header}.") for name in mapped_headers):
-        return bool(names)
+        return bool(maps.names)
     if header.rpartition(".")[2].lower() in _VALUE_HEADERS:
         return False
-    is_deep = any(type(item) is dict for cell in maps for item in cell.values())
-    return is_deep or bool(assign_roles([f"{header}.{name}" for name in names], {}).columns)
+    return maps.contain_maps() or bool(assign_roles([f"{header}.{name}" for name in maps.names], {}).columns)
