@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from functools import cached_property
 from itertools import chain
@@ -186,6 +186,12 @@ class Column(Sequence[Any]):
         if isinstance(self.distinct, EncodedCells):
             return self.distinct.take(codes)
         return list(map(self.distinct.__getitem__, codes.tolist()))
+
+
+def transpose(records: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[Column]]:
+    """Return the names of the fields of some records, and a column for each."""
+    names = list(dict.fromkeys(chain.from_iterable(records)))
+    return names, [Column.of([record.get(name, MISSING) for record in records]) for name in names]
 
 
 def _format_scalar(cell: Any) -> str:

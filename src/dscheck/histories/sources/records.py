@@ -62,7 +62,8 @@ class ReadOptions(NamedTuple):
 class RecordReader:
     """One pass over a file, or over records from Python.
 
-    Records have the number of their line, but the records of a single JSON value are numbered from 1.
+    A record's number is its line, or else one more than that of the record before it, if that is higher. The
+    records of a single JSON value are therefore numbered from 1.
     """
 
     def __init__(self, name: str, source: Path | Sequence[Any], options: ReadOptions) -> None:
@@ -129,7 +130,9 @@ class RecordReader:
     def _parse(self, head: bytes) -> Iterator[Record]:
         self.format = "json"
         if _ARRAY.match(head):
-            return self._number(self._parse_document("".join(self._lines)))
+            records = self._parse_document("".join(self._lines))
+            self._line_count = len(records)
+            return enumerate(records, 1)
         start = list(islice(self._lines, _SAMPLE_LINES))
         lines = chain(start, self._lines)
         sample = [line for line in head.split(b"\n", _SAMPLE_LINES)[:_SAMPLE_LINES] if line.strip()]
@@ -202,22 +205,21 @@ class RecordReader:
             line, problem = getattr(error, "lineno", None), getattr(error, "msg", "too deep or too long")
             raise HistoryError(f"the file is not valid JSON ({problem})", line=line) from None
 
-    def _number(self, records: Sequence[Any]) -> Iterator[Record]:
-        self._line_count = len(records)
-        return enumerate(records, 1)
-
     def _select(self, values: Iterator[Record]) -> Iterator[Record]:
         """Return the records at the path of the option `records`."""
         return values if self._options.records is None else self._iter_items(values, self._options.records)
 
     def _iter_items(self, values: Iterator[Record], path: str) -> Iterator[Record]:
-        first = list(islice(values, 2))
-        is_found = False
-        for number, value in chain(first, values):
+        first = list(islice(values, 1))
+        is_found, number = False, 0
+        for line, value in chain(first, values):
             items, lacking = find_items(value, path)
             is_found = is_found or bool(items) or not lacking
             self._report.dropped[f"without {path}"] += bool(lacking)
-            yield from self._number(items) if len(first) == 1 else ((number, item) for item in items)
+            start = max(line, number + 1)
+            yield from enumerate(items, start)
+            number = start + len(items) - 1
+        self._line_count = max(self._line_count, number)
         if first and not is_found:
             paths = ", ".join(list_record_paths(first[0][1]))
             fix = f"the lists of objects are at {paths}" if paths else "omit records="

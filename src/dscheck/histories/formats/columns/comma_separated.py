@@ -24,6 +24,7 @@ from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import INFO, NEVER, History
 from dscheck.histories.normalize.rows import Rows, find_header, load_text_table
 from dscheck.histories.normalize.text import is_binary
+from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "csv"
 SUMMARY: Final = "CSV or TSV: one operation, event or micro-operation per row; map columns with --columns"
@@ -44,7 +45,8 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
 
 def load_rows(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Rows:
     """Return the cells of the file."""
-    return load_text_table(path, parse_mapping(columns))
+    mapping = parse_mapping(columns)
+    return unwrap_rows(load_text_table(path, mapping), mapping)
 
 
 def write(history: History, file: IO[str]) -> None:

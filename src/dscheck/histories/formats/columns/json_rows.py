@@ -11,16 +11,17 @@ from pathlib import Path
 from typing import Final
 
 from dscheck._engine import TableSplitter
-from dscheck.histories.formats.columns.mapping import assign_roles, is_history
+from dscheck.histories.formats.columns.mapping import assign_roles, is_history, parse_mapping
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.table_files import read_rows
-from dscheck.histories.formats.json_names import scan_first_fields
+from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_first_fields
 from dscheck.histories.formats.json_objects import Object, parse_first_objects, read_objects
 from dscheck.histories.history import History
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.rows import Rows
-from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.sources.column import transpose
 from dscheck.histories.sources.splitting import split_file
+from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "json"
 SUMMARY: Final = "JSON logs of services: one object per row; map fields with --columns"
@@ -30,6 +31,7 @@ _EVENTS: Final = {"invoke", "ok", "fail", "info", "begin", "end", "note"}
 _NATIVE_FUNCTION_FIELDS: Final = ("f", "function", "type", "call")
 """The fields of the native format that `assign_roles` may take for the function."""
 _NATIVE_TIMING_FIELDS: Final = {"type", "call", "return", "txn"}
+_EVENT_FIELDS: Final = {*NATIVE_FIELDS, "type", "process", "f", "value", "time", "index", "final"}
 _FALLBACK_SCORE: Final = 6
 """The score of arbitrary JSON objects. It beats the fallback scores of the other JSON formats."""
 
@@ -42,20 +44,30 @@ def recognises(head: bytes, path: Path) -> int:
     if not any(rows) or any(map(_is_other_format, rows)):
         return _FALLBACK_SCORE if any(rows) else 0
     try:
-        headers = [name for name, _ in flatten_columns(*_transpose(rows))]
+        headers = [name for name, _ in flatten_columns(*transpose(rows))]
     except RecursionError:  # `read` reports this error
         return _FALLBACK_SCORE
-    return 97 if is_history(headers, {}) else _FALLBACK_SCORE
+    if is_history(headers, {}):
+        return 97
+    return 96 if _has_misleading_fields(rows) else _FALLBACK_SCORE
+
+
+def _has_misleading_fields(rows: Sequence[Object]) -> bool:
+    """Return whether rows without any event have a field by which another JSON format is recognised."""
+    if any(str(row.get("type")).lstrip(":") in _EVENTS for row in rows):
+        return False
+    names = {name for row in rows for name in row}
+    has_foreign = any(name not in _EVENT_FIELDS and not name.startswith("x-") for name in names)
+    return has_foreign and ("type" in names or not names.isdisjoint(NATIVE_FIELDS))
 
 
 def _is_other_format(row: Object) -> bool:
     """Return whether a row, even an incomplete one, is in the native, Jepsen or TimeKiller format."""
     if "dscheck" in row or {"sts", "cts", "ops"} <= row.keys():
         return True
-    if {
-        "call",
-        "value",
-    } <= row.keys() and "type" not in row:  # a native operation has an argument or a result
+    if "type" not in row and {"call", "value"} <= row.keys():  # a native one has an argument or a result
+        return False
+    if "process" not in row and isinstance(row.get("type"), str) and row["type"].lstrip(":") not in _EVENTS:
         return False
     headers = list(row)
     roles = assign_roles(headers, {}).columns
@@ -78,22 +90,20 @@ def read(
 
     Raises HistoryError if the file is malformed.
     """
-    return read_rows([load_rows(path, truncated=truncated)], NAME, columns)
+    return read_rows([load_rows(path, columns=columns, truncated=truncated)], NAME, columns)
 
 
-def load_rows(path: Path, *, columns: object = None, truncated: bool | None = None) -> Rows:
-    """Return the cells of the file, which do not depend on `columns`."""
+def load_rows(
+    path: Path, *, columns: str | Mapping[str, str] | None = None, truncated: bool | None = None
+) -> Rows:
+    """Return the cells of the file, or of the one list of operations in it."""
     split = split_file(path, TableSplitter.for_json())
-    if split is not None:
-        return Rows(split.names, split.columns, split.lines, Report(path))
-    rows, lines, is_truncated = read_objects(path, truncated=bool(truncated))
-    return Rows(*_transpose(rows), lines, Report(path), truncated_rows=int(is_truncated))
-
-
-def _transpose(rows: Sequence[Object]) -> tuple[list[str], list[Column]]:
-    """Return the headers, and the cells of each column."""
-    headers = list(dict.fromkeys(name for row in rows for name in row))
-    return headers, [Column.of([row.get(name, MISSING) for row in rows]) for name in headers]
+    if split is None:
+        objects, lines, is_truncated = read_objects(path, truncated=bool(truncated))
+        rows = Rows(*transpose(objects), lines, Report(path), truncated_rows=int(is_truncated))
+    else:
+        rows = Rows(split.names, split.columns, split.lines, Report(path))
+    return unwrap_rows(rows, parse_mapping(columns))
 
 
 __all__ = ["NAME", "SUMMARY", "load_rows", "read", "recognises"]
