@@ -80,6 +80,11 @@ def test_one_object_is_one_record(text: str, tmp_path: Path) -> None:
     assert read_text(text, tmp_path) == [(1, {"a": [1, 2]})]
 
 
+def test_a_prefix_may_become_a_field(tmp_path: Path) -> None:
+    records = read_text('10:00 INFO {"a": 1}\n  {"a": 2}\n10:01 {"prefix": 3}\n', tmp_path, keeps_prefix=True)
+    assert records == [(1, {"a": 1, "prefix": "10:00 INFO"}), (2, {"a": 2}), (3, {"prefix": 3})]
+
+
 def test_a_path_passes_through_lists_and_counts_what_lacks_it(tmp_path: Path) -> None:
     values = [{"a.b": [{"c": [1, [2]]}, {"c": 3}]}, {"other": 0}, {"a": {"b": {"c": [4]}}}]
     (tmp_path / "log").write_text("\n".join(map(json.dumps, values)))

@@ -22,14 +22,14 @@ def load_parquet(path: Path) -> Rows:
         with parquet.ParquetFile(path) as file:
             current_limits().check_size(path, _estimate_decoded_size(file.metadata), path.stat().st_size)
             headers = file.schema_arrow.names
-            cells: list[list[Any]] = [[] for _ in headers]
+            parts: list[list[Column]] = [[] for _ in headers]
             for batch in file.iter_batches(BATCH_ROWS):
-                for column, new_cells in zip(cells, batch.columns, strict=True):
-                    column += _convert_timestamps(pyarrow, new_cells).to_pylist()
+                for column, cells in zip(parts, batch.columns, strict=True):
+                    column.append(_encode(pyarrow, _convert_timestamps(pyarrow, cells)))
             lines = range(1, file.metadata.num_rows + 1)
     except (pyarrow.ArrowException, OSError, UnicodeDecodeError, ValueError, OverflowError) as error:
         raise HistoryError(f"pyarrow cannot read the file: {str(error)[:200]}", file=path) from None
-    return Rows(headers, list(map(Column.of, cells)), lines, Report(path))
+    return Rows(headers, list(map(Column.concatenate, parts)), lines, Report(path))
 
 
 def _estimate_decoded_size(metadata: Any) -> int:
@@ -37,6 +37,14 @@ def _estimate_decoded_size(metadata: Any) -> int:
     groups = map(metadata.row_group, range(metadata.num_row_groups))
     chunks = (group.column(index) for group in groups for index in range(group.num_columns))
     return sum(max(chunk.total_uncompressed_size, chunk.num_values) for chunk in chunks)
+
+
+def _encode(pyarrow: Any, cells: Any) -> Column:
+    """Convert an Arrow array. Of strings and integers, only the distinct ones become Python objects."""
+    if not (pyarrow.types.is_string(cells.type) or pyarrow.types.is_integer(cells.type)):
+        return Column.of(cells.to_pylist())
+    encoded = cells.dictionary_encode(null_encoding="encode")
+    return Column(encoded.indices.to_numpy(), encoded.dictionary.to_pylist())
 
 
 def _convert_timestamps(pyarrow: Any, column: Any) -> Any:
