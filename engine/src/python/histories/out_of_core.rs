@@ -65,6 +65,7 @@ fn cut_records(py: Python<'_>, records: &[u8], blind: Vec<u16>, pure: Vec<u16>) 
 /// Converts records back to columns, with the same normalisation as the history that they came from.
 #[pyfunction]
 #[pyo3(signature = (metadata, records, functions, *, jepsen, exact, paired, is_set))]
+#[allow(clippy::too_many_arguments)]
 fn restore_records<'py>(
     py: Python<'py>,
     metadata: &[u8],
