@@ -158,7 +158,7 @@ def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) 
 
 def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iterator[Suspect]:
     if tie.affected is not None:
-        keys = frozenset(np.unique(history.key[tie.affected]).tolist()) if history.micro is None else None
+        keys = frozenset(history.key[tie.affected].tolist()) if history.micro is None else None
         yield Suspect(cause, remedy, keys)
     if tie.excused_by is not None:
         keys = None if tie.may_hide else frozenset()  # for when the reading is lost, as in a converted file

@@ -106,9 +106,10 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     phrase = f"varies only for {format_functions(varied)}"
     unusual = ~sample.mark(usual)
+    is_evident = len(witnesses) >= _SEVERAL or _estimate_agreement(sample, usual, len(witnesses)) < _UNLIKELY
     if is_revision(sample, topic):
         yield Tie(phrase=phrase)
-    elif topic is Topic.PARAMETER or _estimate_agreement(sample, usual, len(witnesses)) < _UNLIKELY:
+    elif is_evident or topic is Topic.PARAMETER:
         yield Tie(phrase=phrase, affected=unusual)
     else:
         yield Tie(phrase=phrase, may_hide=False, excused_by=partial(forget_outcomes, unusual))
