@@ -13,7 +13,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.files import read_chunks
 from dscheck.histories.formats.columns import comma_separated, json_rows
 from dscheck.histories.formats.columns.nested import flatten_columns
-from dscheck.histories.normalize import rows as text_tables
+from dscheck.histories.sources import rows as text_tables
 from dscheck.histories.sources import splitting
 from dscheck.histories.sources.encoded_cells import EncodedCells
 from sampling import scale_count

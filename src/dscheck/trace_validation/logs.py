@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
-from dscheck.histories.normalize.rows import Header
 from dscheck.histories.sources.records import ReadOptions, RecordReader
+from dscheck.histories.sources.rows import Header
 from dscheck.histories.sources.table_records import Record
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.saved_trace import SAVED_RESULT, TraceRecord, list_saved_records

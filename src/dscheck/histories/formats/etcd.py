@@ -23,9 +23,9 @@ from dscheck.histories.building import Builder, Micro
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.etcd_requests import Delete, Put, Range, Request, Step, parse_request
 from dscheck.histories.formats.etcd_revisions import Mismatch, find_mismatch, may_write
-from dscheck.histories.formats.json_objects import parse_first_objects, read_objects
 from dscheck.histories.history import INFO, OK, History, Suspect
 from dscheck.histories.locations import find_common_folder, get_line_offset, unpack_errors, unpack_lines
+from dscheck.histories.sources.json_objects import parse_first_objects, read_objects
 
 NAME: Final = "etcd"
 SUMMARY: Final = "operations.json of etcd's robustness tests: ClientId, Input, Call, Output, Return"

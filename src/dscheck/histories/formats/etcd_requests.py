@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from dscheck.histories.formats.json_objects import Object
+from dscheck.histories.sources.json_objects import Object
 
 
 class Entry(NamedTuple):

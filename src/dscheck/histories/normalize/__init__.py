@@ -13,7 +13,5 @@ Each step streams, keeps the line numbers of the user's file, and records its gu
 #            objects       JSON and EDN objects among log lines
 #            logfmt        rewrites logfmt as JSON
 #            loggers       titles of Jepsen's logs, and its newer logger
-#            rows          headers and rows of tables
-#            concatenation tables in several files
 #
 # `report` holds what the steps found, and `stage` selects and chains them.

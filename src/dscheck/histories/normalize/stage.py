@@ -21,8 +21,8 @@ from dscheck.histories.normalize.logfmt import convert_logfmt, parse_logfmt
 from dscheck.histories.normalize.loggers import drop_titles, rename_logger
 from dscheck.histories.normalize.objects import EDN, JSON, ObjectExtractor, parse_json_object
 from dscheck.histories.normalize.report import Report, list_omissions
-from dscheck.histories.normalize.rows import find_header, is_header
 from dscheck.histories.normalize.text import check_encoding, is_binary, normalise_text
+from dscheck.histories.sources.rows import find_header, is_header
 
 _HEAD_BYTES: Final = 1 << 16
 _SAMPLE_LINES: Final = 1000

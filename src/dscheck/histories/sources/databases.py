@@ -13,9 +13,9 @@ from dscheck.histories.accounting import name_omission
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.mapping import is_history
 from dscheck.histories.normalize.report import CHOOSE_TABLE, Report
-from dscheck.histories.normalize.rows import Rows
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional
+from dscheck.histories.sources.rows import Rows
 
 _COLUMNS_SQL: Final = {
     "sqlite": "SELECT 'main', 'main', t.name, c.name, '' FROM sqlite_master t, pragma_table_info(t.name) c "

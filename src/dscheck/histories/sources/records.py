@@ -22,9 +22,9 @@ from dscheck.histories.normalize.lines import drop_matching, iter_blocks
 from dscheck.histories.normalize.logfmt import parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
-from dscheck.histories.normalize.rows import Header, find_header, take_first_line
 from dscheck.histories.normalize.text import is_binary, normalise_text
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
+from dscheck.histories.sources.rows import Header, find_header, take_first_line
 from dscheck.histories.sources.table_records import (
     SKIP_FIX,
     Record,

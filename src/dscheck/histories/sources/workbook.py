@@ -18,7 +18,7 @@ from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.normalize.archives import check_zip, open_zip
 from dscheck.histories.normalize.report import CHOOSE_TABLE, Report
-from dscheck.histories.normalize.rows import Row, Rows, collect_rows, is_header
+from dscheck.histories.sources.rows import Row, Rows, collect_rows, is_header
 
 if TYPE_CHECKING:
     from zipfile import ZipFile

@@ -15,9 +15,9 @@ from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.normalize.logfmt import parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import Report
-from dscheck.histories.normalize.rows import Rows, is_header
 from dscheck.histories.sources.column import Column, transpose
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
+from dscheck.histories.sources.rows import Rows, is_header
 
 MAPPING_FIX: Final = "it needs a mapping, which `dscheck verify --draft-mapping FILE` starts"
 _SAMPLE_ROWS: Final = 100

@@ -22,8 +22,8 @@ from dscheck.histories.formats.columns.cells import format_cell
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import INFO, NEVER, History
-from dscheck.histories.normalize.rows import Rows, find_header, load_text_table
 from dscheck.histories.normalize.text import is_binary
+from dscheck.histories.sources.rows import Rows, find_header, load_text_table
 from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "csv"

@@ -15,11 +15,11 @@ from dscheck.histories.formats.columns.mapping import assign_roles, is_history, 
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_first_fields
-from dscheck.histories.formats.json_objects import Object, parse_first_objects, read_objects
 from dscheck.histories.history import History
 from dscheck.histories.normalize.report import Report
-from dscheck.histories.normalize.rows import Rows
 from dscheck.histories.sources.column import transpose
+from dscheck.histories.sources.json_objects import Object, parse_first_objects, read_objects
+from dscheck.histories.sources.rows import Rows
 from dscheck.histories.sources.splitting import split_file
 from dscheck.histories.sources.wrapped import unwrap_rows
 
@@ -58,7 +58,9 @@ def _has_misleading_fields(rows: Sequence[Object]) -> bool:
         return False
     names = {name for row in rows for name in row}
     has_foreign = any(name not in _EVENT_FIELDS and not name.startswith("x-") for name in names)
-    return has_foreign and ("type" in names or not names.isdisjoint(NATIVE_FIELDS))
+    if "type" in names:
+        return has_foreign or "process" not in names
+    return has_foreign and not names.isdisjoint(NATIVE_FIELDS)
 
 
 def _is_other_format(row: Object) -> bool:

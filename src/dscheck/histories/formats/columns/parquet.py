@@ -8,8 +8,8 @@ from typing import Final
 
 from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import History
-from dscheck.histories.normalize.rows import Rows
 from dscheck.histories.sources.parquet import PARQUET_MAGIC, load_parquet
+from dscheck.histories.sources.rows import Rows
 
 NAME: Final = "parquet"
 SUMMARY: Final = "a Parquet table, with columns as for csv; needs pyarrow"

@@ -31,8 +31,8 @@ from dscheck.histories.formats.columns.mapping import assign_roles, parse_mappin
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.columns.tables import read_table
 from dscheck.histories.formats.json_names import scan_first_fields
-from dscheck.histories.formats.json_objects import Object, read_objects
 from dscheck.histories.history import History
+from dscheck.histories.sources.json_objects import Object, read_objects
 
 NAME: Final = "otel"
 SUMMARY: Final = "OpenTelemetry spans in JSON (OTLP): an operation is a span with a key, a value or a result"

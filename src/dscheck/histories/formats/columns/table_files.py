@@ -14,9 +14,9 @@ from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.columns.tables import read_table
 from dscheck.histories.history import History
 from dscheck.histories.locations import find_common_folder, unpack_errors, unpack_lines
-from dscheck.histories.normalize.concatenation import concatenate
 from dscheck.histories.normalize.report import list_omissions
-from dscheck.histories.normalize.rows import Rows
+from dscheck.histories.sources.concatenation import concatenate
+from dscheck.histories.sources.rows import Rows
 from dscheck.histories.validation import validate
 
 
@@ -60,6 +60,7 @@ def _build_history(rows: Rows, path: Path, format: str, mapping: Mapping[str, st
     history = read_table(Table.from_columns(path, format, rows.headers, rows.columns, rows.lines, mapping))
     history.hints.update({"partial": True} if rows.truncated_rows else {})
     truncated = count_omission(rows.truncated_rows, "row", "the last one is incomplete")
-    return with_account(
-        history, guesses=rows.report.guesses, left_out=[truncated, *list_omissions(rows.report)]
-    )
+    unchosen = [omission for omission in rows.report.left_out if omission.ignored]  # the other tables
+    others = [omission for omission in list_omissions(rows.report) if omission not in unchosen]
+    history = with_account(history, guesses=rows.report.guesses, left_out=[truncated, *others])
+    return with_account(history, left_out=unchosen, warn=False)

@@ -10,7 +10,7 @@ from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.table_files import read_rows
 from dscheck.histories.history import History
 from dscheck.histories.normalize.archives import ZIP_MAGIC, is_workbook
-from dscheck.histories.normalize.rows import Rows
+from dscheck.histories.sources.rows import Rows
 from dscheck.histories.sources.workbook import load_sheet
 
 NAME: Final = "xlsx"
