@@ -97,10 +97,11 @@ def measure_resolution(history: History, *, is_keyed: bool, is_cut: bool = False
         is_cut: whether it is a part of one key's operations, which real time separates from the other parts.
     """
     rows = np.flatnonzero(history.outcome == OK)
-    if history.invoke_time is None or not history.ordered_in_time or not len(rows):
+    begins, ends = history.invoke_time, history.return_time
+    if begins is None or ends is None or not history.ordered_in_time or not len(rows):
         return Resolution()
     history = replace(history, micro=None, key=history.key if is_keyed else np.zeros_like(history.key))
-    counts = Resolution(len(rows), int((history.invoke_time == history.return_time)[rows].sum()))
+    counts = Resolution(len(rows), int((begins[rows] == ends[rows]).sum()))
     if not counts.instantaneous and _orders_clients(select_rows(history, rows[:_SAMPLE_OPERATIONS])):
         return replace(counts, orders_clients=True)  # the usual case, without sorting the history
     done = select_rows(history, rows)

@@ -112,9 +112,6 @@ def drop_update_results(history: History) -> History:
     return replace(history, result=np.where(changes, NIL, history.result), account=account)
 
 
-_MAX_FLOAT = 10**290
-
-
 def mark_updates_with_results(history: History) -> npt.NDArray[np.bool_]:
     is_change = np.isin(history.functions, CHANGES)[history.function]
     mask: npt.NDArray[np.bool_] = is_change & (history.outcome == OK) & (history.result != NIL)

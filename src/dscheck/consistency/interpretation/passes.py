@@ -168,7 +168,8 @@ def _leave_out_extras(state: Interpretation) -> Interpretation:
 def _name_functions(state: Interpretation) -> Interpretation:
     history, model, names = state.history, state.decisions.model, state.decisions.names
     if names is not None:
-        return state.change(lambda one: rename_functions(one, names))
+        renamed = rename_functions(history, names)
+        return replace(state, history=renamed, recorded=renamed)
     renamed = canonicalise_functions(history, model)
     names = {name: name for name in history.functions}
     for row in () if renamed is history else np.unique(history.function, return_index=True)[1]:

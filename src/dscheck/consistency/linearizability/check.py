@@ -94,7 +94,9 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
             return _run_checker(reading, specification, level, budget.remaining())
         assert level == "linearizable", "other levels need a search for the initial values"
         return prelude.check(
-            reading, specification, lambda *extended: _run_checker(*extended, level, budget.remaining())
+            reading,
+            specification,
+            lambda longer, its_type: _run_checker(longer, its_type, level, budget.remaining()),
         )
 
     result = run(history)

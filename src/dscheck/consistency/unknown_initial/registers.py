@@ -76,13 +76,13 @@ class Registers:
         keys = np.array([*sorted(chosen), NEVER], np.int64)
         values = np.array([*(chosen[key] for key in keys[:-1].tolist()), NEVER], np.int64)
 
-        def rename(key: Codes, value: Codes, mask: npt.NDArray[np.bool_]) -> Codes:
+        def rename(key: Codes, value: Codes, mask: npt.NDArray[np.bool_] | bool = True) -> Codes:
             index = np.searchsorted(keys, key)
             return np.where(mask & (keys[index] == key) & (values[index] == value), self._unseen, value)
 
         argument = rename(history.key, history.argument, history.calls(*OVERWRITES))
         swaps = _list_swaps(history)
-        old, new = (rename(history.key[swaps[0]], column, np.True_).tolist() for column in swaps[1:])
+        old, new = (rename(history.key[swaps[0]], column).tolist() for column in swaps[1:])
         for row, *pair in zip(swaps[0].tolist(), old, new, strict=True):
             if self._unseen in pair:
                 argument[row] = history.values.code(tuple(map(history.values.value, pair)))
