@@ -14,7 +14,7 @@ _TYPES: Final = tuple(dict.fromkeys(("cas-register", "kv", *DETECTION_ORDER, *SP
 """The likeliest first."""
 
 
-def declared_functions(model: str | Specification) -> Mapping[str, Function]:
+def declared_functions(model: str | Specification) -> dict[str, Function]:
     """Return the functions of a data type by their own names.
 
     There are none for an unknown name, or for a user's specification without `declarations` of its own:
@@ -22,11 +22,11 @@ def declared_functions(model: str | Specification) -> Mapping[str, Function]:
     """
     if isinstance(model, str):
         cls = SPECIFICATIONS.get(canonical(model.partition(":")[0]))
-        return {} if cls is None else _index_by_own_name(cls)
+        return {} if cls is None else {one.name: one for one in cls.declarations}
     declaring = find_declaring_class(type(model))
     if declaring is None or (is_own(model) and declaring in SPECIFICATIONS.values()):
         return {}
-    return {name: one for name, one in _index_by_own_name(declaring).items() if name in model.functions}
+    return {one.name: one for one in declaring.declarations if one.name in model.functions}
 
 
 def match_functions(names: Iterable[str], model: str | Specification) -> dict[str, Function]:
@@ -82,11 +82,6 @@ def list_names(condition: Callable[[Function], bool], *, synonyms: bool = True) 
 def _rank(match: Mapping[str, Function]) -> tuple[int, int]:
     """Prefer the type that has more of the names, and then the one that needs fewer synonyms."""
     return len(match), sum(simplify_name(name) == simplify_name(one.name) for name, one in match.items())
-
-
-@cache
-def _index_by_own_name(cls: type[Specification]) -> dict[str, Function]:
-    return {function.name: function for function in cls.declarations}
 
 
 @cache

@@ -31,7 +31,7 @@ def interpret_deletes(history: History) -> tuple[History, Codes]:
     if all(map(describes_key, values)):
         return history, rows
     is_written = np.isin(codes, history.argument[history.outcome != FAIL])
-    meanings = [_interpret(value) for value in values]
+    meanings: list[Any] = [_interpret(value) for value in values]
     if None in meanings and 2 * is_written[inverse].sum() > len(rows):
         meanings = [_interpret(value) if isinstance(value, bool) else (REMOVED, value) for value in values]
     elif None in meanings and not any(isinstance(value, bool | str) for value in values):
