@@ -43,7 +43,7 @@ def parse_options(text: str) -> dict[str, str]:
     return dict(re.findall(r'(columns|outcomes)="([^"]+=[^".]+)"', text))
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize("seed", range(35))
 def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
     for is_buggy in (False, True):
@@ -53,7 +53,7 @@ def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
         assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     "name",
     [
@@ -82,7 +82,7 @@ def test_in_a_longer_log_the_data_alone_show_that_a_column_is_harmless(tmp_path:
         assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.sampled(17)
 @pytest.mark.parametrize("seed", range(14))
 @pytest.mark.parametrize("kind", logs.TIED)
 def test_a_tied_column_gives_neither_a_false_alarm_nor_a_pass(tmp_path: Path, kind: str, seed: int) -> None:
@@ -93,7 +93,7 @@ def test_a_tied_column_gives_neither_a_false_alarm_nor_a_pass(tmp_path: Path, ki
         assert re.search("(hidden in|due to the unused) column tied", explain(result))
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("size", SIZES)
 def test_a_second_part_of_the_key_explains_a_violation(tmp_path: Path, size: int) -> None:
     result = verify_calls(tmp_path, logs.run_with_tenants(Random(size), size))
@@ -268,7 +268,7 @@ def test_the_level_is_not_lowered_while_columns_may_be_times(tmp_path: Path, for
     assert verify_calls(tmp_path, calls, *UNTIMED, **parse_options(explain(result))).verdict is VIOLATED
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("size", SIZES)
 def test_columns_that_are_no_times_allow_sequential_consistency(tmp_path: Path, size: int) -> None:
     random = Random(size)
@@ -332,7 +332,7 @@ def test_a_long_log_is_sampled_but_a_single_tied_cell_is_found(tmp_path: Path) -
     assert ids.decoded < 2_000
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("seed", range(10))
 def test_no_cell_raises_an_exception(tmp_path: Path, seed: int) -> None:
     random = Random(seed)
