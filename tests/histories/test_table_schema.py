@@ -146,6 +146,7 @@ def test_argument_in_several_columns_needs_a_mapping(tmp_path: Path) -> None:
     ("header", "rows"),
     [
         ("op,key,value,consistentRead", "get,k,,true put,k,1,"),
+        ("op,key,value,db", "put,k,1,3.61 get,k,1,0.25"),
         ("op,value,offset", "enqueue,a,0 enqueue,b,1 dequeue,a,0 dequeue,b,1"),
     ],
 )

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_empty
+from dscheck.histories.formats.columns.cells import MISSING, is_empty
 from dscheck.histories.formats.columns.dates import DateError, rewrite_dates, rewrite_durations
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.times import ROUNDED, ROUNDED_FIX, TIME_ROLES
@@ -49,6 +49,8 @@ class Rewriter:
     def rewrite_times(self, decimal: str | None, *, may_rewrite_values: bool) -> None:
         """Raises HistoryError if numbers or dates are ambiguous, or a spreadsheet has rounded them."""
         roles = [role for role in (*TIME_ROLES, "duration") if role in self.fields]
+        for role in roles:
+            self._clear_nulls(role)
         unusual = [
             role
             for role in roles
@@ -73,6 +75,12 @@ class Rewriter:
             return None
         self._replace(["duration"], rewritten)
         return unit
+
+    def _clear_nulls(self, role: str) -> None:
+        """Empty the cells that spell null, which would keep the others from being parsed as plain times."""
+        column = self.fields[role]
+        if column.is_varied and column.cells.plain_times() is None and (rows := ~column.filled).any():
+            self.fields[role] = column.with_cells(column.cells.replace(rows, MISSING))
 
     def _rewrite_numbers(self, roles: Collection[str], decimal: str | None) -> str:
         """Remove thousands separators and decimal commas. Return the decimal separator of the table."""

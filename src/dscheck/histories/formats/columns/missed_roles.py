@@ -13,6 +13,7 @@ import numpy as np
 
 from dscheck.common.formatting import join_with_and
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import is_fraction
 from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
 from dscheck.histories.formats.columns.functions import MARKERS, returns_value
 from dscheck.histories.formats.columns.mapping import assign_roles
@@ -43,6 +44,7 @@ _COMPOUND_ARGUMENTS: Final = {
     ArgumentKind.ID_AND_AMOUNT,
     ArgumentKind.TRANSFER,
 }
+_SAMPLE_ROWS: Final = 100
 _MAX_FUNCTIONS: Final = 1000
 
 
@@ -112,6 +114,8 @@ def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
     key = table.fields["key"]
     for column in unused:
         if column.names & _SCOPES and column.names - {"id", "name"} <= _SCOPES:
+            if any(map(is_fraction, column.cells[:_SAMPLE_ROWS].distinct)):  # a measure, like the time in db
+                continue
             keys = key.cells.codes[column.filled]
             if count_groups(keys, column.cells.codes[column.filled]) > count_groups(keys):
                 fix = f"if it is, a mapping is needed; if not, confirm the key: {{columns=key={key.header}}}"

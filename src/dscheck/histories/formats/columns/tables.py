@@ -180,9 +180,9 @@ def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
             yield "the table has neither times nor processes"
     if schema.kind is RowKind.EVENT and not table.has("event"):
         yield "no column distinguishes calls from returns, so the first row with each id is taken as the call"
-    columns = [table.fields[role] for role in VALUE_ROLES if table.has(role) and not table.is_exact]
-    has_null = any(type(None) in column.cells.types for column in columns)
-    if has_null and any(type(cell) is str and not cell for one in columns for cell in one.non_integers):
+    columns = [table.fields[role].cells for role in VALUE_ROLES if table.has(role) and not table.is_exact]
+    has_null = any(type(None) in cells.types for cells in columns)
+    if has_null and any((cells.mark_empty() & cells.mark_type(str)).any() for cells in columns):
         yield "both null and the empty string are read as nil"
     if schema.kind is RowKind.OPERATION:
         yield from table.clock.iter_warnings()
