@@ -348,7 +348,7 @@ def test_mixing_null_and_empty_strings_gives_a_warning(tmp_path: Path) -> None:
 def test_lines_with_separators_are_a_table_if_their_columns_are_named(tmp_path: Path) -> None:
     (tmp_path / "run.log").write_text("who,what,found\n1,read,5\n")
     with pytest.raises(
-        HistoryError, match="the format is not recognised; map a table's columns with columns="
+        HistoryError, match="the format is not recognised; .* name a table's columns with columns="
     ):
         read(tmp_path / "run.log")
     history = read(tmp_path / "run.log", columns="process=who,function=what,result=found")

@@ -51,10 +51,9 @@ def _check_positions(history: History) -> tuple[Row, str] | None:
         return row, f"the operation {problem}, but its outcome is {OUTCOMES[history.outcome[row]]}"
     if (row := _find_first(returned <= history.invoked)) is not None:
         return row, "the operation returned before it was invoked"
-    positions = np.concatenate([history.invoked, returned[returned != NEVER]])
-    if len(np.unique(positions)) < len(positions):
-        order = np.sort(positions)
-        duplicate = order[:-1][np.diff(order) == 0][0]
+    positions = np.sort(np.concatenate([history.invoked, returned[returned != NEVER]]))
+    if (repeated := _find_first(np.diff(positions) == 0)) is not None:
+        duplicate = positions[repeated]
         row = _find_first((history.invoked == duplicate) | (returned == duplicate)) or 0
         return row, f"two events have the position {duplicate}"
     return None

@@ -103,7 +103,8 @@ def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.ND
     depends_on_state = ~(is_read | overwrites | deletes | is_cas)
     found_something = is_read & (history.result != NIL) & ~np.isin(keys, keys[depends_on_state])
     suspect: npt.NDArray[np.bool_] = is_late & (history.outcome == OK) & ~found_something
-    return suspect & ~overwrites
+    suspect &= ~overwrites
+    return suspect
 
 
 def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:

@@ -25,6 +25,7 @@ from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.events import OVERLAP_FIX, read_event_rows
 from dscheck.histories.formats.columns.expiry import allow_expiry
+from dscheck.histories.formats.columns.fields import count_groups
 from dscheck.histories.formats.columns.mapping import Roles, assign_roles
 from dscheck.histories.formats.columns.operations import Operations, build_history, read_operation_rows
 from dscheck.histories.formats.columns.outcomes import OutcomeResolver, Reading
@@ -160,7 +161,7 @@ def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
 
 def _iter_omissions(schema: Schema, operations: Operations, history: History) -> Iterator[Omission]:
     if schema.kind is RowKind.STEP:
-        empty = len(np.unique(operations.owners)) - len(history)
+        empty = count_groups(operations.owners) - len(history)
         yield count_omission(empty, "transaction", "without steps", ignored=True)
     has_order = history.ordered_in_time or schema.table.has("process") or schema.kind is RowKind.STEP
     if not has_order and len(history) > 1:

@@ -157,7 +157,9 @@ def check_times(fields: Mapping[str, Field], units: Units) -> None:
         check_rows(field.cells.map(is_rounded, np.bool_), field.lines, problem, ROUNDED_FIX)
         times = field.parse_distinct(partial(parse_time, unit=units.get(role)))
         for exact, row in zip(times, field.cells.first_rows.tolist(), strict=True):
-            other = exact if exact is None else by_nanosecond.setdefault(round(exact), exact)
+            if exact is None:
+                continue
+            other = by_nanosecond.setdefault(round(exact), exact)
             if exact != other and abs(exact - other) > abs(exact) * _FLOAT_TOLERANCE:
                 first, second = (f"{Decimal(time).normalize():f}" for time in (exact, other))
                 problem = f"{first} and {second} ns round to the same nanosecond"

@@ -19,7 +19,7 @@ from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.columns.times import Times
 from dscheck.histories.formats.columns.typed_cells import Cells, Step
 from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, SCAN
-from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.sources.column import Codes, Column, Mask
 from dscheck.histories.values import NIL
 from dscheck.specifications.meanings import declared_functions
 
@@ -88,7 +88,7 @@ def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_
     cases = zip_columns(names, cells.evidence, cells.has_value)
     counts = np.bincount(cases.codes).tolist()
     resolved = [
-        _resolve_row(*case, count, resolver) for case, count in zip(cases.distinct, counts, strict=True)
+        _resolve_row(case, count, resolver) for case, count in zip(cases.distinct, counts, strict=True)
     ]
     values = np.where((kinds == READ) | (kinds == SCAN), cells.value, cells.argument)
     rows = []
@@ -110,9 +110,8 @@ def _parse_kind(name: str) -> int:
     return -1 if name in MARKERS else parse_micro_kind(name)
 
 
-def _resolve_row(
-    name: str, evidence: Evidence, has_result: bool, count: int, resolver: OutcomeResolver
-) -> RowOutcome:
+def _resolve_row(case: tuple[str, Evidence, bool], count: int, resolver: OutcomeResolver) -> RowOutcome:
+    name, evidence, has_result = case
     if MARKERS.get(name) in ("begin", "abort"):
         return RowOutcome(None)
     name = MARKERS.get(name) or MICRO_KINDS[parse_micro_kind(name)]
@@ -124,7 +123,7 @@ def _resolve_row(
     return resolved
 
 
-def _merge_intervals(starts: Times, ends: Times, numbers: Times, is_end: Mask) -> tuple[Times, Times]:
+def _merge_intervals(starts: Times, ends: Times, numbers: Codes, is_end: Mask) -> tuple[Times, Times]:
     """Return the interval of each transaction. It ends with its commit or abort row, if it has one."""
     count = int(numbers.max()) + 1
     first, last = np.full(count, NEVER), np.full(count, -NEVER)

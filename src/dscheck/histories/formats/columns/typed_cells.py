@@ -73,9 +73,9 @@ def parse_cells(schema: Schema) -> Cells:
         has_result=has_result & table.mark_results(),
         has_value=table.mark_results(),
         evidence=gather_evidence(table, schema.statuses, schema.unused),
-        steps=steps and steps.parse(partial(_parse_steps, values, table.is_exact)),
+        steps=steps.parse(partial(_parse_steps, values, table.is_exact)) if steps else None,
         stamps=parse_stamps(table.fields),
-        final=final and final.with_cells(final.words).parse(_parse_boolean, np.bool_),
+        final=final.with_cells(final.words).parse(_parse_boolean, np.bool_) if final else None,
     )
 
 
