@@ -9,11 +9,21 @@ from __future__ import annotations
 from typing import Final
 
 from benchmarks.detection.verify.shape import Shape
-from benchmarks.detection.verify.shapes import collectors, harnesses, http, loggers, tables
+from benchmarks.detection.verify.shapes import (
+    collectors,
+    harnesses,
+    http,
+    loggers,
+    proxies,
+    query_results,
+    runtimes,
+    tables,
+    telemetry,
+)
 
 SHAPES: Final = {
     value.name: value
-    for module in (loggers, http, tables, collectors, harnesses)
+    for module in (loggers, http, tables, collectors, harnesses, proxies, runtimes, telemetry, query_results)
     for value in vars(module).values()
     if isinstance(value, Shape)
 }
