@@ -44,7 +44,7 @@ def recognises(head: bytes, path: Path) -> int:
     first = next(parse_first_objects(head), {})
     request = first.get("Input")
     has_fields = first.keys() >= _FIELDS and isinstance(request, dict) and "Type" in request
-    return 98 if has_fields or _OPERATION_START.match(head) or _WATCH_START.match(head) else 0
+    return 98 if has_fields or (not first and _OPERATION_START.match(head)) or _WATCH_START.match(head) else 0
 
 
 def read(path: Path) -> History:

@@ -62,7 +62,7 @@ class Field:
     @cached_property
     def vocabulary(self) -> set[str]:
         """The words that occur."""
-        return set(self.words.distinct) - {""}
+        return set(filter(None, self.words.distinct))
 
     @cached_property
     def filled(self) -> Mask:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
+from itertools import compress
 from typing import Any, Final
 
 import numpy as np
@@ -281,10 +282,12 @@ def _is_readable(table: Table, column: Field) -> bool:
 
 def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str, Status]]:
     """Yield the words of an unused column that may mean something other than success."""
-    names, words = column.names, column.vocabulary
-    if not _has_outcome_header(column) and not _are_statuses(words - BINARY.keys()):
-        yield from ((word, parse_error(word) or Status.UNKNOWN) for word in _find_error_texts(words))
+    if not _has_outcome_header(column) and not _are_statuses(column):
+        yield from (
+            (word, parse_error(word) or Status.UNKNOWN) for word in _find_error_texts(column.words.distinct)
+        )
         return
+    names, words = column.names, column.vocabulary
     if is_code_header(names) and _has_codes(table, column):
         codes = {word: classify_code(names, word) for word in words}
         yield from ((word, meaning) for word, meaning in codes.items() if meaning is not Status.OK)
@@ -305,20 +308,25 @@ def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str,
             yield word, meaning
 
 
-def _find_error_texts(words: set[str]) -> list[str]:
+def _find_error_texts(words: Sequence[str]) -> list[str]:
     """Return the messages that report an error. Those that differ only in digits are searched once."""
     shapes = "\0".join(words).translate(dict.fromkeys(b"0123456789")).split("\0")
     if len(shapes) == len(words):
         failures = set(filter(_ERROR_TEXT.search, set(shapes)))
-        words = {word for word, shape in zip(words, shapes, strict=True) if shape in failures}
+        words = list(compress(words, map(failures.__contains__, shapes)))
     return list(filter(_ERROR_TEXT.search, words))
 
 
-def _are_statuses(words: set[str]) -> bool:
+def _are_statuses(column: Field) -> bool:
     """Return whether all words are statuses, including a success: `info` and `error` may be log levels."""
-    if not all(lookup_status(word) and (word in _HTTP_CODES or not word.isdigit()) for word in words):
-        return False
-    return Status.OK in map(lookup_status, words)
+    has_success = False
+    for word in column.words.distinct:
+        if word and word not in BINARY:
+            status = lookup_status(word)
+            if status is None or (word.isdigit() and word not in _HTTP_CODES):
+                return False
+            has_success |= status is Status.OK
+    return has_success
 
 
 def _iter_explanations(table: Table, rows: Mask, unused: Sequence[Field]) -> Iterator[tuple[Mask, Any]]:

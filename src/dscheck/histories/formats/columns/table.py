@@ -149,9 +149,9 @@ class Table:
         """Return the header of each of these roles that has a column."""
         return {role: self.roles.header(role) for role in roles if self.has(role)}
 
-    def without(self, *roles: str) -> Table:
+    def without(self, role: str = "", *others: str) -> Table:
         """Return a copy in which no column has these roles."""
-        columns = {role: index for role, index in self.roles.columns.items() if role not in roles}
+        columns = {one: index for one, index in self.roles.columns.items() if one not in (role, *others)}
         return replace(self, roles=replace(self.roles, columns=columns))
 
     def with_role(self, role: str, index: int, unit: str | None = None) -> Table:
