@@ -169,3 +169,17 @@ def test_a_refusal_points_to_the_draft(tmp_path, shape):
     (tmp_path / "service.log").write_text(SHAPES[shape](simulate(is_stale=False)) + "\n")
     result = dscheck("verify", tmp_path / "service.log")
     assert (result.exit_code, "--draft-mapping" in result.output) == (4, True), result.output
+
+
+@pytest.mark.parametrize(
+    ("header", "rows", "field"),
+    [
+        ("who,op,old,new", ["a,write,,1", "a,cas,1,2", "b,cas,2,3", "b,cas,3,4", "a,read,,4"], "new"),
+        ("client,op,key,value", ["a,put,k,1", "b,put,j,2", "a,get,k,1", "b,get,j,2"], "value"),
+    ],
+)
+def test_in_a_few_rows_the_client_is_not_confused_with_the_value(tmp_path, header, rows, field):
+    timed = [f"{row},{2 * number},{2 * number + 1}" for number, row in enumerate(rows)]
+    log, code, _ = draft(tmp_path, "\n".join([f"{header},start,end", *timed]))
+    assert f'result = parse_value(record.get("{field}"))' in code.read_text()
+    assert verify(log, mapping=code, ignore="who")

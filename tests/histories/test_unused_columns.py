@@ -358,3 +358,36 @@ def test_no_cell_raises_an_exception(tmp_path: Path, seed: int) -> None:
         cells = random.choices(random.sample(odd, random.randint(1, 3)), k=len(history))
         result = verify(with_unused_columns(history, {header: cells}, None), consistency=["sequential"])
         assert any("column" in omission.what for omission in result.account.left_out)
+
+
+def test_a_constant_is_not_set_only_for_writes_if_no_read_found_anything(tmp_path: Path) -> None:
+    assert verify_rows(tmp_path, "client,op,key,value,c7 a,put,x,1,5 b,get,x,,5").verdict is VIOLATED
+
+
+def test_a_command_in_which_every_write_has_the_same_option_explains_a_violation(tmp_path: Path) -> None:
+    def check(option: str) -> Verdict:
+        rows = [f"a,set,x,1,SET x 1{option},1,2", f"b,set,x,2,SET x 2{option},3,4", "a,get,x,1,GET x,5,6"]
+        (tmp_path / "run.csv").write_text("\n".join(["client,op,key,value,c7,start,end", *rows]))
+        return verify(tmp_path / "run.csv").verdict
+
+    assert (check(" NX"), check("")) == (UNDECIDED, VIOLATED)
+
+
+def test_a_hit_without_a_value_is_a_doubt(tmp_path: Path) -> None:
+    rows = "client,op,key,value,hit a,get,x,,true a,put,x,5, a,get,x,5,true"
+    assert verify_rows(tmp_path, rows).verdict is UNDECIDED
+
+
+def test_words_for_success_and_failure_that_a_mapping_does_not_read_explain_a_violation(
+    tmp_path: Path,
+) -> None:
+    def convert(row: dict[str, str]) -> Op:
+        return Op(row["op"], process=row["client"], invoked=row["start_ms"], returned=row["end_ms"])
+
+    rows = "client,op,c7 a,acquire,OK b,acquire,KO a,release,OK"
+    assert verify_rows(tmp_path, rows, mapping=convert).verdict is UNDECIDED
+
+
+def test_decimals_that_never_repeat_are_no_namespace(tmp_path: Path) -> None:
+    rows = "client,op,key,value,table a,put,x,1,3.61 b,get,x,1,0.42 a,put,x,2,1.07 b,get,x,2,2.95"
+    assert verify_rows(tmp_path, rows).verdict is HOLDS

@@ -36,6 +36,7 @@ _DETECTORS: Final = (
     flags.find_outcome,
     flags.find_errors,
     flags.find_misses,
+    flags.find_hits,
     versions.find_repeated_keys,
     parameters.find_parameter,
     parameters.find_options_in_text,

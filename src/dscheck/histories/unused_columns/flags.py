@@ -28,6 +28,7 @@ from dscheck.histories.unused_columns.ties import (
 )
 
 _ERROR: Final = re.compile(r"fail|reject|refus|denied|abort|conflict|time.?out|timed.out|deadline|exception")
+_SUCCESSES: Final = {"ok", "success"}
 _MAX_STATUSES: Final = 5
 _MANY_FAILURES: Final = 10
 
@@ -35,14 +36,16 @@ _MANY_FAILURES: Final = 10
 def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a flag that is the same on all reads that returned a value, and differs on other operations."""
     is_flag = sample.is_boolean or (len(sample.cells) == 2 and all(map(_is_letter, sample.cells)))
-    if topic.is_descriptive or not is_flag:
+    affirmative = sample.cells & _SUCCESSES if 1 < len(sample.cells) <= _MAX_STATUSES else set()
+    if topic.is_descriptive or not (is_flag or affirmative):
         return
     witnesses = select_successful_reads(sample)
-    successes = collect_cells(witnesses) - {""} or set(filter(parse_boolean, sample.cells))
+    successes = collect_cells(witnesses) - {""} or affirmative or set(filter(parse_boolean, sample.cells))
     if len(successes) != 1 or not successes & collect_cells(sample.writes):
         return
     functions = {row.call.function for row in sample.filled}
     failures = sample.cells - successes or {""}  # loggers often omit what is false
+    failures = {cell for cell in failures if not is_not_found_error(cell)}
     flagged = [row for row in sample.rows if row.cell in failures and row.call.function in functions]
     if not flagged or any(row.cell in failures and row.call.function in functions for row in witnesses):
         return
@@ -131,6 +134,15 @@ def find_misses(sample: Sample, topic: Topic) -> Iterator[Tie]:
             rows = sample.mark({cell}) & sample.history.calls(*{row.call.function for row in group})
             reading = partial(empty_results, rows)
             yield Tie(phrase="may say that a read found nothing", cleared_by=reading, excused_by=reading)
+
+
+def find_hits(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a flag that says "found" on reads without a result."""
+    rows = [row for row in sample.reads if not row.call.value and parse_boolean(row.cell)]
+    found = collect_cells(select_successful_reads(sample))
+    if topic is Topic.PRESENCE and rows and found and all(map(parse_boolean, found)):
+        phrase = "says that a read without a result found something"
+        yield Tie(phrase=phrase, affected=sample.mark(collect_cells(rows)))
 
 
 def _is_letter(cell: str) -> bool:

@@ -101,7 +101,8 @@ def guess_topic(header: str, sample: Sample) -> Topic:
     if last in _VERSIONS:
         is_release = named & _SOFTWARE or any("." in cell and ":" not in cell for cell in sample.cells)
         return Topic.CONTEXT if is_release else Topic.VERSION
-    if last in _SCOPES and len(words) > 1 and words[-1] in _UNITS and sample.numbers:
+    has_fractions = any(number % 1 for number in sample.numbers.values())
+    if last in _SCOPES and sample.numbers and (has_fractions or (len(words) > 1 and words[-1] in _UNITS)):
         return Topic.MEASURE  # db_ms
     if last in _SCOPES:
         return Topic.SCOPE

@@ -88,7 +88,9 @@ def find_options_in_text(sample: Sample, topic: Topic) -> Iterator[Tie]:
     for rows in group_by_case(row for row in sample.writes if row.cell):
         has_options = any(_list_query_parameters(row) - usual for row in rows)
         if not topic.is_descriptive and all(row.call.key in row.cell.split()[1:] for row in rows):
-            has_options |= len({tuple(filter(str.isalpha, extract_template(row))) for row in rows}) > 1
+            forms = {_list_keywords(row) for row in rows}
+            of_reads = max((len(_list_keywords(row)) for row in sample.reads), default=0)
+            has_options |= len(forms) > 1 or (of_reads == 1 and len(min(forms)) > 1)
         if has_options:
             affected = sample.history.calls(rows[0].call.function)
             yield Tie(phrase=f"has options for {format_functions(rows)}", affected=affected)
@@ -132,9 +134,14 @@ def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> b
         by_length = group_rows(rows, lambda row: len(row.call.value))
         is_size = len(by_length) < len(rows) and all(len(collect_cells(same)) == 1 for same in by_length)
         return has_digits and not is_size and not sample.is_boolean and writes_lack_it
-    if any(row.call.function not in functions for row in sample.rows):
-        return True
+    if others := [row for row in sample.rows if row.call.function not in functions]:
+        return any(is_default(row.cell) for row in others)
     return len(functions) == 1 and len(sample.filled) < len(sample.rows)
+
+
+def _list_keywords(row: Row) -> tuple[str, ...]:
+    """Return the words of a command other than its key and value, such as `set` and `nx`."""
+    return tuple(filter(str.isalpha, extract_template(row)))
 
 
 def _list_query_parameters(row: Row) -> set[str]:

@@ -26,6 +26,7 @@ from dscheck.histories.not_found import is_not_found_error
 _PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
 _REFUSED: Final = re.compile(r"conn(ection)?.?refused|connectexception")
 """The request never reached the system."""
+_MAX_UNNAMED_WORDS: Final = 5
 _MIN_READS: Final = 8
 """A flag that has one value in this many successful reads may be the outcome."""
 
@@ -138,6 +139,7 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
         is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
     if set(words) <= {"info", "warn", "warning", "error", "debug"}:  # a log level
         return ()
+    is_named = is_named or ("ok" in words and len(words) <= _MAX_UNNAMED_WORDS)
     is_full = field.share_filled(rows) > 0.5
     return (is_known, is_named, len(words)) if is_known or (is_named and is_full) else ()
 

@@ -89,7 +89,8 @@ def _is_determined(field: Field, other: Field, guesses: Guesses) -> bool:
     """Return whether the field varies, but only with another field that has far fewer values than calls."""
     texts, others = field.at(guesses.calls), other.at(guesses.calls)
     count = len(set(others))
-    return len(set(texts)) > 1 and len(set(zip(texts, others, strict=True))) == count <= len(texts) / 2
+    is_plain = not field.role and len(set(texts)) > 1
+    return is_plain and len(set(zip(texts, others, strict=True))) == count <= len(texts) / 2
 
 
 def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | None]:
@@ -123,7 +124,7 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
         argument, result = pair
         link = 0.0
         if argument is not None and result is not None and len(written[argument]) > 1:
-            variety = min(2 * len(written[argument]) / len(writes), 1)
+            variety = min(len(written[argument]) / len(writes), 1) ** 0.5
             link = 4 * variety * len(read[result] & written[argument]) / max(len(read[result]), 1)
         return link + score(argument, "argument", reads) + score(result, "result", writes)
 
