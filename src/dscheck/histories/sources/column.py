@@ -85,7 +85,7 @@ class Column(Sequence[Any]):
         return self.take(row) if isinstance(row, slice) else self.distinct[self.codes[row]]
 
     def __iter__(self) -> Iterator[Any]:
-        return map(list(self.distinct).__getitem__, memoryview(self.codes))
+        return map(list(self.distinct).__getitem__, self.codes.data)
 
     def __contains__(self, cell: object) -> bool:
         return cell in self.distinct
