@@ -188,16 +188,7 @@ fn parse_field<'a, S: Syntax>(
             event => std::mem::replace(&mut fields.event, event.map(|(event, _)| event)).is_some(),
         },
         "detail" => parse_field_value::<S>(text, pool, &mut fields.detail).map(|_| false)?,
-        "final" if options.strict => {
-            let is_final = match source_text::<S>(text, pool)? {
-                "true" => true,
-                "false" | "null" => false,
-                other => {
-                    return Err(ReadError::at(begin, format!("final must be true or false, not {other:.24}")));
-                }
-            };
-            fields.is_final.replace(is_final).is_some()
-        }
+        "final" if options.strict => fields.is_final.replace(parse_final::<S>(text, pool)?).is_some(),
         "dscheck" | "error" | "node" | "comment" => {
             fields.header |= name == "dscheck" && options.strict;
             if !options.strict {
@@ -223,6 +214,16 @@ fn parse_field<'a, S: Syntax>(
         return Err(ReadError::at(begin, format!("duplicate field {name}")));
     }
     Ok(())
+}
+
+/// Parses the value of the field `final`.
+fn parse_final<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<bool, ReadError> {
+    let begin = text.at;
+    match source_text::<S>(text, pool)? {
+        "true" => Ok(true),
+        "false" | "null" => Ok(false),
+        other => Err(ReadError::at(begin, format!("final must be true or false, not {other:.24}"))),
+    }
 }
 
 /// Skips a value. Returns false: a skipped field is never a duplicate.
@@ -368,14 +369,7 @@ fn record_fields<S: Syntax>(
     if fields.nemesis || matches!(kind, "begin" | "end" | "note") {
         return record_note::<S>(text, recorder, fields, line);
     }
-    if fields.is_final == Some(true) {
-        if fields.is_return() {
-            return Err(
-                ReadError::line(line, "a completion is marked as final").fix("mark only the invocation")
-            );
-        }
-        recorder.columns.final_lines.push(line as i64);
-    }
+    record_final(recorder, fields, line)?;
     let name = fields.function.as_deref();
     if let Some(raw) = name.filter(|raw| fields.is_function_raw && options.vocabulary.function(raw).is_none())
     {
@@ -418,6 +412,18 @@ fn record_fields<S: Syntax>(
         _ => returned.ok_or_else(unknown)?,
     };
     recorder.record_operation(&raw_event, fields.end.unwrap_or(NEVER), outcome)
+}
+
+/// Records the line of an invocation that is marked as a final read.
+fn record_final(recorder: &mut Recorder, fields: &Fields, line: u64) -> Result<(), ReadError> {
+    if fields.is_final != Some(true) {
+        return Ok(());
+    }
+    if fields.is_return() {
+        return Err(ReadError::line(line, "a completion is marked as final").fix("mark only the invocation"));
+    }
+    recorder.columns.final_lines.push(line as i64);
+    Ok(())
 }
 
 /// Records a fault or a note.
