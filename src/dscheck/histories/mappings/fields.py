@@ -194,8 +194,8 @@ def _iter_unread(
 def _drop_pairs_from_text(record: dict[Any, Any]) -> dict[Any, Any]:
     words = record[_TEXT]
     if isinstance(words, str):
-        prefix = words.partition("=")[0].rpartition(" ")[0]
-        words = split_fields(prefix) if prefix else {}
+        has_words = words.count(" ") >= words.count("=")  # or values with spaces
+        words = split_fields(words) if has_words else {}
     return {**record, _TEXT: {name: word for name, word in words.items() if name not in record}}
 
 

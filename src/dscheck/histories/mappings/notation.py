@@ -93,6 +93,7 @@ class MappingOptions:
     time_unit: str | None = None
     duration_unit: str | None = None
     ignore: tuple[str, ...] = ()
+    unanswered: tuple[str, ...] = ()
 
 
 @overload
@@ -106,6 +107,7 @@ def mapping(
     time_unit: str | None = None,
     duration_unit: str | None = None,
     ignore: Iterable[str] = (),
+    unanswered: Iterable[str] = (),
 ) -> Callable[[F], F]: ...
 def mapping(
     function: Any = None,
@@ -117,6 +119,7 @@ def mapping(
     time_unit: str | None = None,
     duration_unit: str | None = None,
     ignore: Iterable[str] = (),
+    unanswered: Iterable[str] = (),
 ) -> Any:
     """Mark the function that maps a record of a log to its meaning.
 
@@ -138,6 +141,7 @@ def mapping(
             time is detected.
         duration_unit: For `verify`: the unit of durations that are numbers.
         ignore: For `verify`: the fields that do not affect the verdict.
+        unanswered: For `verify`: questions about the log. While there are any, the verdict is undecided.
     """
     for name, unit in (("time_unit", time_unit), ("duration_unit", duration_unit)):
         if unit not in (None, *TIME_UNITS):
@@ -145,7 +149,13 @@ def mapping(
     if not isinstance(records, str | None):
         raise DscheckError(f'records={records!r} is not a path; write one such as "hits.hits"')
     options = MappingOptions(
-        _as_tuple(hidden), complete_sends, records, time_unit, duration_unit, _as_tuple(ignore)
+        _as_tuple(hidden),
+        complete_sends,
+        records,
+        time_unit,
+        duration_unit,
+        _as_tuple(ignore),
+        _as_tuple(unanswered),
     )
 
     def mark(marked: F) -> F:

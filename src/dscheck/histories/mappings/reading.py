@@ -12,7 +12,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
 
-from dscheck.common.account import Account, Guess
+from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.garbage import collect_garbage_rarely
@@ -20,7 +20,7 @@ from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.tables import read_exact_table
-from dscheck.histories.history import History
+from dscheck.histories.history import History, Suspect
 from dscheck.histories.locations import find_common_folder, get_line_offset, unpack_errors, unpack_lines
 from dscheck.histories.mappings.events import Item, pair_events
 from dscheck.histories.mappings.fields import UnreadFields, read_whole, track
@@ -89,10 +89,20 @@ def _read_logs(
     passed_over = count_omission(run.passed_over, "record", "passed over by the mapping", ignored=True)
     left_out = [*account.left_out, passed_over, run.unread.omission]
     history = with_account(history, guesses=account.guesses, left_out=left_out)
+    history = _with_questions(history, options.unanswered)
     lines = [operation_lines[index] for index in run.first_items]
     return with_unused_columns(
         history, run.unread.to_columns(), lines, ignored=options.ignore, is_mapped=True
     )
+
+
+def _with_questions(history: History, questions: Sequence[str]) -> History:
+    """Make both a pass and a violation undecided while the mapping has unanswered questions."""
+    remedy = "answer it, and remove it from unanswered= in the mapping"
+    causes = [f'the unanswered question "{question}"' for question in questions]
+    suspects = tuple(Suspect(cause, remedy, None) for cause in causes)
+    omissions = [Omission(cause, 1, "a guess of the mapping", remedy, True) for cause in causes]
+    return with_account(replace(history, suspects=history.suspects + suspects), left_out=omissions)
 
 
 def _name_mapping(function: Callable[..., Any]) -> Guess:

@@ -13,11 +13,11 @@ _NAME_FIELDS: Final = ("key", "name", "field", "Key", "Name")
 _VALUE_FIELDS: Final = ("value", "Value")
 _URL: Final = re.compile(r"(?:[a-z][a-z0-9+.-]*+://[^/\s?]*+)?+(/[^\s?]*+)(?:\?(\S*+))?+")
 _QUERY: Final = re.compile(r"[\w.%-]++=[^\s&]*+(?:&[\w.%-]++=[^\s&]*+)++")
-_DATE: Final = r"\d{4}[-/]\d\d[-/]\d\d \d\d:[\d:]++(?:[.,]\d++)?+(?: ?[+-][\d:]{2,5}|Z)?+(?!\S)"
+_DATE: Final = r"\d{4}[-/]\d\d[-/]\d\d \d\d:[\d:]++(?:[.,]\d++)?+(?: ?[+-][\d:]{2,5}|Z)?+(?![^\s|])"
 _BRACKETS: Final = reduce(lambda inner, _: rf"[\[{{](?:[^\[\]{{}}]++|{inner})*+[\]}}]", range(4), "(?!)")
 """Square or curly brackets, nested up to four deep."""
 _WORD: Final = re.compile(
-    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?|({_DATE}|\S++)|(?(1)|(?!)))"""
+    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?|({_DATE}|[^\s|]++)|(?(1)|(?!)))"""
 )
 """An optional name, and a quoted, bracketed or plain word."""
 
@@ -32,6 +32,8 @@ def split_fields(value: Any) -> dict[Any, Any]:
     if text.startswith("{"):
         with suppress(ValueError, RecursionError):
             return dict(json.loads(text))
+    if text.startswith("[") and _is_json(text):
+        return _collect_pairs(json.loads(text))
     if url := _URL.fullmatch(text):
         segments = map(unquote, url[1][1:].split("/"))
         return {**dict(enumerate(segments)), **dict(parse_qsl(url[2] or "", keep_blank_values=True))}
@@ -59,7 +61,7 @@ def _split_words(text: str) -> dict[Any, Any]:
             with suppress(ValueError):
                 word = json.loads(f'"{quoted}"'.replace("\\x", "\\u00"), strict=False)
         if name and name not in words:
-            words[name] = word
+            words[name] = word.removesuffix(",") if plain else word
         else:
             words[index] = word[1:-1] if nested.startswith("[") and not _is_json(nested) else word
             index += 1

@@ -17,6 +17,7 @@ from dscheck.histories.normalize.report import Report
 _NAME: Final = r"[^\W\d][\w.@/-]*+"
 _VALUE: Final = r'"(?:[^"\\]|\\.)*+"|[^\s"]*+'
 _PAIR: Final = re.compile(rf"({_NAME})=({_VALUE})")
+_SEPARATE_PAIR: Final = re.compile(rf"(?<!\S){_PAIR.pattern}")
 _FIRST_PAIR: Final = re.compile(rf"(?<!\S){_NAME}=")
 _PAIRS: Final = re.compile(rf"(?:{_NAME}=(?:{_VALUE})(?:\s++|$))++")
 _MIN_PAIRS: Final = 2
@@ -33,6 +34,16 @@ def parse_logfmt(line: str) -> dict[str, str]:
         return {}
     fields = dict(pairs.keys())
     return fields if len(fields) == len(pairs) >= _MIN_PAIRS else {}
+
+
+def find_pairs(line: str) -> dict[str, str]:
+    """Return the pairs of a line, also if other words stand between them."""
+    if fields := parse_logfmt(line):
+        return fields
+    try:
+        return {name: _unquote(value) for name, value in _SEPARATE_PAIR.findall(line)}
+    except ValueError:
+        return {}
 
 
 def convert_logfmt(

@@ -19,7 +19,7 @@ from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.files import is_stream, peek, read_decompressed
 from dscheck.histories.normalize.docker import is_docker_log, unwrap_docker_log
 from dscheck.histories.normalize.lines import drop_matching, iter_blocks
-from dscheck.histories.normalize.logfmt import parse_logfmt
+from dscheck.histories.normalize.logfmt import find_pairs, parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
 from dscheck.histories.normalize.text import is_binary, normalise_text
@@ -56,7 +56,8 @@ class ReadOptions(NamedTuple):
     table: str | None = None
     """The sheet of a workbook, or the table of a database."""
     keeps_prefix: bool = False
-    """Whether the text before a JSON object becomes its field "prefix", unless it has that field."""
+    """Whether the text before a JSON object becomes its field "prefix", unless it has that field, and whether
+    a logfmt line keeps its pairs if other words stand between them."""
 
 
 class RecordReader:
@@ -151,7 +152,8 @@ class RecordReader:
         texts = ((number, line.strip()) for number, line in enumerate(lines, 1) if not line.isspace())
         if self.format == "text":
             return ((number, {"text": text}) for number, text in texts)
-        return ((number, {"text": text, **parse_logfmt(text)}) for number, text in texts)
+        parse_pairs = find_pairs if self._options.keeps_prefix else parse_logfmt
+        return ((number, {"text": text, **parse_pairs(text)}) for number, text in texts)
 
     def _find_header(self, start: Sequence[str]) -> Header | None:
         """Return the header if the file is a table, by its suffix or else by its first lines."""

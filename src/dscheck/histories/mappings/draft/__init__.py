@@ -11,5 +11,6 @@ guess until the user has seen it: each one that is in doubt is a comment in the 
 # series     parses the fields that may be times or durations
 # intervals  the times, their units, and the process
 # values     the arguments, the results and the key
+# conditions the fields that make a write conditional
 # writing    the source code of the mapping
 # drafting   makes the guesses, writes the mapping, and tries it

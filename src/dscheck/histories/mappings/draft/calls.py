@@ -17,19 +17,17 @@ from dscheck.specifications.meanings import declared_functions, match_functions,
 
 _TRANSACTION_MARKERS: Final = ("begin", "commit", "abort", "rollback")
 _WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
-_COMMANDS: Final = dict(
-    pair.split("=")
-    for pair in [
-        "sadd=add",
-        "srem=remove",
-        "sismember=contains",
-        "smembers=members",
-        "select=read",
-        "update=write",
-        "replace=write",
-        "recv=receive",
-    ]
-)
+_COMMANDS: Final = {
+    "sadd": "add",
+    "srem": "remove",
+    "sismember": "contains",
+    "smembers": "members",
+    "select": "read",
+    "update": "write",
+    "replace": "write",
+    "recv": "receive",
+    "compare_and_swap": "cas",
+}
 """The functions that some commands of Redis and SQL, and some other verbs, stand for."""
 
 
@@ -82,6 +80,8 @@ def _score_function(field: Field) -> tuple[float, ...]:
     """Prefer the field with the most distinct functions, and then the one that is filled most often."""
     counts = Counter(filter(None, field.texts))
     if not counts or len(counts) > MAX_WORDS or field.role in ("key", "value", "error", "process"):
+        return ()
+    if dict in map(type, field.cells):
         return ()
     names = {text: name for text in counts if (name := _find_function(text))}
     known, distinct = sum(counts[text] for text in names), len(set(names.values()))

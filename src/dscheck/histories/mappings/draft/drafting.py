@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.mappings.draft.calls import guess_calls
+from dscheck.histories.mappings.draft.conditions import guess_condition
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
@@ -27,10 +28,11 @@ class Draft(NamedTuple):
 def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
     guesses = Guesses(take_sample(paths, options._replace(keeps_prefix=True)))
-    for guess in (guess_calls, guess_outcome, guess_times, guess_values, explain_outcome):
+    for guess in (guess_calls, guess_outcome, guess_times, guess_values, guess_condition, explain_outcome):
         guess(guesses)
     code, unread = write_code(guesses)
-    questions = [*guesses.questions, *_try_code(code, guesses.sample.values)]
+    doubts = [one for one in _try_code(code, guesses.sample.values) if "unanswered=" not in one]
+    questions = [*guesses.unanswered, *guesses.questions, *doubts]
     return Draft(write_comments(questions, unread) + code, questions)
 
 

@@ -4,13 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from dscheck.histories.mappings.draft.sample import Field, Sample
 from dscheck.specifications.functions import Function
 
 Source = Field | tuple[Field, ...] | Mapping[str, Field]
 """The field that a value comes from, or the fields of the items of a tuple or a dict."""
+
+
+class Condition(NamedTuple):
+    """A field that makes a write a compare-and-set."""
+
+    function: str
+    field: Field
+    is_expected_value: bool
+    """Otherwise the write requires that the key is absent."""
+    result: Field | None
 
 
 @dataclass
@@ -36,7 +46,10 @@ class Guesses:
     arguments: dict[str, Source] = field(default_factory=dict)
     """By function."""
     results: dict[str, Field] = field(default_factory=dict)
+    condition: Condition | None = None
     questions: list[str] = field(default_factory=list)
+    unanswered: list[str] = field(default_factory=list)
+    """The questions on which the sample has too little evidence for any verdict."""
 
     @property
     def functions(self) -> list[str]:
@@ -56,6 +69,8 @@ class Guesses:
     def list_free(self) -> list[Field]:
         """Return the fields that have no meaning yet."""
         taken = [*self.roles.values(), *self.iter_value_fields()]
+        if self.condition:
+            taken += filter(None, (self.condition.field, self.condition.result))
         return [one for one in self.sample.fields if not any(map(one.overlaps, taken))]
 
     def assign(self, role: str, score: Callable[[Field], Any]) -> Field | None:

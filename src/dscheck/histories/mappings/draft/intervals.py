@@ -88,11 +88,13 @@ def guess_times(guesses: Guesses) -> None:
     best = max(ranked, key=lambda entry: entry[0])[1] if ranked else None
     if best is None:
         found = f"Only {clocks[0].field.name} seems to be a time" if clocks else "No field seems to be a time"
-        guesses.questions.append(f"When did each operation begin and end? {found}.")
+        questions = guesses.unanswered if clocks else guesses.questions
+        questions.append(f"When did each operation begin and end? {found}.")
     else:
         guesses.roles |= {role: one.field for role, one in best.series.items()}
         guesses.units |= best.units
-        guesses.questions += _iter_questions(best)
+        questions = guesses.questions if _is_evident(best, groups, guesses) else guesses.unanswered
+        questions += _iter_questions(best)
     _guess_process(guesses, groups, best)
 
 
@@ -131,7 +133,8 @@ def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
         if not any(concurrency > _MIN_BUSY * (groups[field].max() + 1) for field in clients):
             return ()
     is_plausible = concurrency <= min(_MAX_CONCURRENCY, count)
-    if not is_plausible and not reading.names:
+    is_coarse_pair = "duration" not in reading.series and reading.tolerance > length
+    if (is_coarse_pair or not is_plausible) and not reading.names:
         return ()
     overlap = min((share for field, share in overlaps.items() if _names_clients(field) == 2), default=0)
     return (
@@ -144,6 +147,26 @@ def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
         share_rising(reading.ends, reading.tolerance) == 1,
         -reading.tolerance,
         -float(np.nanmin(reading.starts)),  # a collector's time stamp is later than the program's own
+    )
+
+
+def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
+    """Return whether anything shows which of its times is the start, and which the end."""
+    if "duration" not in reading.series:
+        return True
+    if reading.names > reading.series["duration"].is_named:
+        return True
+    spans = (reading.ends - reading.starts) * (1 if "returned" in reading.series else -1)
+    other = reading._replace(starts=reading.starts + spans, ends=reading.ends + spans)
+    for field in filter(lambda field: _is_evidence(field, groups), groups):
+        if not _share_overlapping(reading, groups[field]) and _share_overlapping(other, groups[field]):
+            return True
+    is_sorted, is_other_sorted = (share_rising(one.ends, one.tolerance) == 1 for one in (reading, other))
+    is_log = any(
+        {text.lower() for text in field.texts} & {"info", "debug"} for field in guesses.sample.fields
+    )
+    return is_sorted and (
+        (is_log and "returned" in reading.series) or ("invoked" in reading.series and not is_other_sorted)
     )
 
 

@@ -26,6 +26,8 @@ from dscheck.histories.not_found import is_not_found_error
 _PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
 _REFUSED: Final = re.compile(r"conn(ection)?.?refused|connectexception")
 """The request never reached the system."""
+_NEVER_APPLIED: Final = ("400", "401", "403", "429")
+"""HTTP statuses of requests that were turned away, and say nothing about the data."""
 _MAX_UNNAMED_WORDS: Final = 5
 _MIN_READS: Final = 8
 """A flag that has one value in this many successful reads may be the outcome."""
@@ -64,6 +66,7 @@ def _explain_statuses(guesses: Guesses, outcome: Field) -> None:
     if Status.OK not in map(_lookup, known):
         known[usual] = "ok"
         guesses.questions.append(f"Does {outcome.name} mean success if it is {usual!r}? See OUTCOMES.")
+    known |= {text: "fail" for text in known if text in _NEVER_APPLIED}
     if "" in counts:
         known.setdefault("", "unknown")
     if any(known.get(text) != text for text in counts):

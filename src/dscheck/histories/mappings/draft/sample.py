@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.mapping import assign_roles, split_header
-from dscheck.histories.mappings.fields import FieldPath
+from dscheck.histories.mappings.fields import FieldPath, parse_value
 from dscheck.histories.mappings.splitting import split_fields
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
@@ -172,5 +172,7 @@ def _split(cell: Any) -> dict[Any, Any]:
     if isinstance(cell, str) and len(cell) > _MAX_TEXT_CHARS:
         return {}
     parts = split_fields(cell)
-    is_values = isinstance(cell, list) and 0 in parts
+    is_list = isinstance(cell, list) or (str(cell)[:1] + str(cell)[-1:] == "[]" and parse_value(cell) != cell)
+    is_pair_with_object = len(parts) == 2 and type(parts.get(1)) is dict and type(parts.get(0)) is not dict
+    is_values = is_list and 0 in parts and not is_pair_with_object
     return {} if is_values or (list(parts) == [0] and not str(cell).startswith("/")) else parts

@@ -83,14 +83,19 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
 
 def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
     """Return the durations in a field, if they are texts such as 5ms, or numbers that may be durations."""
-    if field.share_filled(rows) < 0.5 or field.role not in (None, "duration", "time"):
+    if field.share_filled(rows) < 0.5 or field.role not in (None, "duration", "time", "argument"):
         return None
     texts = field.at(rows)
     if (numbers := _parse_numbers(texts)) is None:
         durations = _parse_with_units(texts, "duration")
         return None if durations is None else Series(field, durations, ("ns",), False)
     units = _list_units(field)
-    is_named = field.role == "duration" or bool(field.words & _DURATION_WORDS) or len(units) == 1
+    is_in_group = len(field.path) > 1 and str(field.path[-2]).lower().startswith(
+        ("latenc", "duration", "timing")
+    )
+    is_named = (
+        field.role == "duration" or is_in_group or bool(field.words & _DURATION_WORDS) or len(units) == 1
+    )
     is_unnamed = not field.words and len(set(texts)) > 3
     if (numbers < 0).any() or not (is_named or is_unnamed):
         return None

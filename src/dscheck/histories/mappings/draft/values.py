@@ -13,15 +13,16 @@ from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
-_VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta")
+_VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta new")
 _KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition")
 _SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "ttl"}
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
 _REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
 _FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
-_FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
+FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
 _URL: Final = re.compile(r"/|\w++://")
+_SEVERAL: Final = 3
 _MIN_SCORE: Final = 1.5
 
 
@@ -67,6 +68,14 @@ def guess_values(guesses: Guesses) -> None:
     written, read = _find_value_fields(operations)
     if read is None and written is not None and not written.share_filled(operations.reads):
         read = written if written.role != "argument" else None  # no read has found anything
+    if written is not None and read is not None and not (written.role or written.words & _VALUE_WORDS):
+        values = collect_values(written, operations.writes)
+        repeated = set(values) & set(collect_values(read, operations.reads))
+        is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))
+        questions = guesses.questions if is_evident else guesses.unanswered
+        questions.append(
+            f"Is {written.name} the value that is written, and {read.name} the one that is read?"
+        )
     for name, function in guesses.meanings.items():
         if _returns_value(function) and read is not None:
             guesses.results[name] = read
@@ -78,7 +87,7 @@ def guess_values(guesses: Guesses) -> None:
         guesses.questions.append(f"Is {key.name} the key, which names the object of an operation?")
 
 
-def _collect_values(field: Field, rows: Sequence[int]) -> list[str]:
+def collect_values(field: Field, rows: Sequence[int]) -> list[str]:
     """Return the values in these records as text. A list counts as its items."""
     values = [parse_value(field.cells[row]) for row in rows if field.texts[row]]
     items = (item for value in values for item in (value if isinstance(value, list | tuple) else [value]))
@@ -101,8 +110,9 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
     fields = [
         field for field in fields if not (process and _is_determined(field, process, operations.guesses))
     ]
-    written = {one: set(_collect_values(one, writes)) for one in fields if one.share_filled(writes) > 0.5}
-    read = {one: set(_collect_values(one, reads)) for one in fields if one.share_filled(reads)}
+    written = {one: set(collect_values(one, writes)) for one in fields if one.share_filled(writes) > 0.5}
+    read = {one: set(collect_values(one, reads)) for one in fields if one.share_filled(reads)}
+    read = {field: values for field, values in read.items() if not _is_in_url(field, operations.guesses)}
     kinds = {function.argument for function in operations.guesses.meanings.values()}
     if ArgumentKind.TRANSFER in kinds:  # the reads return balances by account
         return None, next(
@@ -138,7 +148,7 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
     shared = guesses.arguments.pop(name, None)
     shared = shared if isinstance(shared, Field) and shared.share_filled(calls) > 0.5 else None
     own = operations.list_own_fields(function, guesses.calls)
-    flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*_FLAGS, ""}]
+    flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*FLAGS, ""}]
     operands = [field for field in own if field not in flags or field.words & (_FIRST_WORDS | _AMOUNT_WORDS)]
     argument = _build_argument(function, shared, operands, calls)
     if argument is not None:
@@ -178,7 +188,7 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
         texts = {text.lower() for text in field.at(returns)} - {""}
         if (
             texts
-            and texts <= _FLAGS
+            and texts <= FLAGS
             and not any(field is one for one in _list_parts(guesses.arguments.get(name)))
         ):
             guesses.results[name] = field
@@ -191,6 +201,12 @@ def _list_parts(source: Source | None) -> Sequence[Field]:
     return source if isinstance(source, tuple) else ()
 
 
+def _is_in_url(field: Field, guesses: Guesses) -> bool:
+    """Return whether the field is a segment of a path."""
+    parent = next((one for one in guesses.sample.fields if one.path == field.path[:-1]), None)
+    return parent is not None and not field.words and bool(_URL.match(parent.texts[guesses.calls[0]]))
+
+
 def _score_key(field: Field, operations: _Operations) -> tuple[Any, ...]:
     """Prefer a field that a read shares with the write of its value, and then a fitting name or a URL."""
     guesses = operations.guesses
@@ -200,17 +216,15 @@ def _score_key(field: Field, operations: _Operations) -> tuple[Any, ...]:
     written, read = set(), []
     for name, call, end, text in zip(guesses.functions, guesses.calls, guesses.returns, texts, strict=True):
         if isinstance(argument := guesses.arguments.get(name), Field):
-            written |= {(value, text) for value in _collect_values(argument, [call])}
+            written |= {(value, text) for value in collect_values(argument, [call])}
         if name in guesses.results:
-            read += [(value, text) for value in _collect_values(guesses.results[name], [end])]
+            read += [(value, text) for value in collect_values(guesses.results[name], [end])]
     values = {value for value, _ in written}
     shared = [pair in written for pair in read if pair[0] in values]
     keys_read = {key for value, key in read if value in values}
     is_function = len(set(zip(guesses.functions, texts, strict=True))) == len(set(texts))
     is_linked = len(keys_read) > 1 and sum(shared) >= 0.95 * len(shared) and len(values) > len(set(texts))
-    parent = next((one for one in guesses.sample.fields if one.path == field.path[:-1]), None)
-    is_in_url = parent is not None and not field.words and _URL.match(parent.texts[guesses.calls[0]])
-    is_named = bool(field.words & _KEY_WORDS) or bool(is_in_url)
+    is_named = bool(field.words & _KEY_WORDS) or _is_in_url(field, guesses)
     if is_function or field.is_group or not (is_linked or is_named):
         return ()
     return is_linked, is_named, len(set(texts))

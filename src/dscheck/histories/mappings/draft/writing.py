@@ -22,6 +22,7 @@ _RESERVED_NAMES: Final = (
     "record function argument result status mapping fields_of parse_value parse read_record"
 )
 _OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
+_PROBLEM: Final = re.compile(r"\b(ERROR|FATAL)\b|(?i:time.?out|timed.out|fail)")
 _HEADER: Final = (
     "# A draft of a mapping, written by dscheck from guesses. Check it before you trust a verdict."
 )
@@ -77,6 +78,11 @@ class _Writer:
         body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
         options = {**({"records": guesses.sample.records} if guesses.sample.records else {}), **guesses.units}
         keywords = ", ".join(f"{name}={_quote(value)}" for name, value in options.items())
+        if guesses.unanswered:
+            questions = "".join(f"        {_quote(question)},\n" for question in guesses.unanswered)
+            remark = "# The verdict is undecided until you have answered these, and removed them."
+            keywords = f"\n    {keywords}," if keywords else ""
+            keywords += f"\n    {remark}\n    unanswered=[\n{questions}    ],\n"
         code = [
             *self._iter_definitions(),
             "",
@@ -185,6 +191,11 @@ class _Writer:
         operands = (*self._guesses.iter_value_fields(), *filter(None, [self._roles.get("key")]))
         operand = next((one for one in reversed(operands) if one.words and not one.overlaps(field)), None)
         rows = sorted({*range(self._guesses.sample.size)} - {*self._guesses.calls, *self._guesses.returns})
+        fields = self._guesses.sample.fields
+        if any(_PROBLEM.search(text) for one in fields for text in one.at(rows)):
+            self._guesses.unanswered.append(
+                "Some records without a function report errors. Are they operations?"
+            )
         if operand is not None and not operand.share_filled(rows):
             yield f"    return None if {self._get(operand)} else []  # None: unknown; []: no operation"
         elif rows:
@@ -216,19 +227,29 @@ class _Writer:
             return self._list_keywords(("outcome", "error"))
         assignment = f"status = {self._get(self._roles['outcome'])}"
         self._assignments.append(assignment)
-        outcome = 'outcome=OUTCOMES.get("" if status in (None, "-") else str(status), False)'
-        if (
-            self._roles.get("error") is self._roles["outcome"]
-        ):  # a message that is not listed may be a timeout
-            return [outcome, 'error=None if status in (None, "-") or str(status) in OUTCOMES else status']
+        is_blank = f"status in {_quote_all(_list_blanks(self._roles['outcome']))}"
+        outcome = f'outcome=OUTCOMES.get("" if {is_blank} else str(status), False)'
+        if self._roles.get("error") is self._roles["outcome"]:  # a new message may be a timeout
+            return [outcome, f"error=None if {is_blank} or str(status) in OUTCOMES else status"]
         return [outcome, *self._list_keywords(["error"])]
 
     def _iter_operation(self) -> Iterator[str]:
         yield from self._iter_function()
         yield from self._iter_values("argument", self._guesses.arguments)
         yield from self._iter_values("result", self._guesses.results)
+        yield from self._iter_condition()
         keywords = [*self._list_keywords(_OP_ROLES), *self._list_outcome()]
         yield from _format_call("Op", ["function", "argument", "result", *keywords])
+
+    def _iter_condition(self) -> Iterator[str]:
+        if (condition := self._guesses.condition) is None:
+            return
+        is_set = f"{self._get(condition.field)} not in {_quote_all(_list_blanks(condition.field))}"
+        expected = self._get_value(condition.field) if condition.is_expected_value else "None"
+        yield f"if function == {_quote(condition.function)} and {is_set}:"
+        yield f'    function, argument = "cas", ({expected}, argument)'
+        if condition.result is not None:
+            yield f"    result = {self._get_value(condition.result)}"
 
     def _iter_events(self) -> Iterator[str]:
         guesses, shared = self._guesses, ("process", "id", "time", "micro")
@@ -240,6 +261,14 @@ class _Writer:
         yield from self._iter_function()
         yield from self._iter_values("argument", guesses.arguments)
         yield from _format_call("Invoke", ["function", "argument", *self._list_keywords(("key", *shared))])
+
+
+def _list_blanks(field: Field) -> list[str | None]:
+    """Return the cells that stand for nothing in a field."""
+    blanks = {
+        cell for cell, text in zip(field.cells, field.texts, strict=True) if cell is not None and not text
+    }
+    return [None, *sorted(blanks)]
 
 
 def _format_call(name: str, arguments: Sequence[str]) -> list[str]:
