@@ -272,7 +272,11 @@ def test_a_field_of_one_late_record_in_a_long_log_is_examined():
         ([{"key": "op", "type": "string", "value": "get"}], None, {"op": "get"}),
         ("https://h/kv/a%20b?v=1&w=", None, {0: "kv", 1: "a b", "v": "1", "w": ""}),
         ("v=1&w=2", None, {"v": "1", "w": "2"}),
-        ('a [b c] "d \\"e" f=[1, 2] g="h i" j=', None, {0: "a", 1: "b c", 2: 'd "e', "f": "[1, 2]", "g": "h i", "j": ""}),
+        (
+            'a [b c] "d \\"e" f=[1, 2] g="h i" j=',
+            None,
+            {0: "a", 1: "b c", 2: 'd "e', "f": "[1, 2]", "g": "h i", "j": ""},
+        ),
         ('2026-03-02 09:00:00,123 {"a": [1]}', None, {0: "2026-03-02 09:00:00,123", 1: '{"a": [1]}'}),
         ("get x", r"(?P<f>\w+) (?P<k>\w+)(?P<v> \w+)?", {"f": "get", "k": "x"}),
         ("-", r"(?P<f>\w+)", {}),

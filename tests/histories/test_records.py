@@ -33,7 +33,8 @@ def read_text(text: str, folder: Path, **options: Any) -> list[tuple[int, Any]]:
         "sep=;\r\nwho;n\r\nann;1\r\n;\r\nbob;\r\n",
         "An export\n\nwho\tn\nann\t1\nwho\tn\nbob\t\n",
         " who | n\n-----+---\n ann | 1\n bob |\n(2 rows)\n",
-        "+-----+---+\n| who | n |\n+-----+---+\n| ann | 1 |\n| bob |   |\n+-----+---+\n2 rows in set (0.00 sec)\n",
+        "+-----+---+\n| who | n |\n+-----+---+\n| ann | 1 |\n| bob |   |\n+-----+---+\n"
+        "2 rows in set (0.00 sec)\n",
     ],
 )
 def test_tables_are_recognised_by_content(text: str, tmp_path: Path) -> None:

@@ -145,7 +145,7 @@ def test_time_since_boot_is_not_mistaken_for_a_unix_timestamp(tmp_path: Path) ->
     """After some days of uptime, its nanoseconds have as many digits as Unix microseconds."""
     text = format_stale_read("start", "duration_ms", per_ms=1_000_000, since=1_700_000_000)
     with pytest.raises(
-        HistoryError, match="start may be in us since 1970, or in ns of another clock; .*invoked=start:ns"
+        HistoryError, match=r"start may be in us since 1970, or in ns of another clock; .*invoked=start:ns"
     ):
         verify_text(tmp_path, text)
     assert verify_text(tmp_path, text.replace("start", "start_ns")).verdict is VIOLATED

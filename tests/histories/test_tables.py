@@ -274,7 +274,7 @@ def test_rounded_durations_are_widened(tmp_path: Path) -> None:
         assert history.invoked[1] < history.returned[0]
     with pytest.raises(HistoryError, match="ts may be either the start or the end of an operation; use"):
         read_json_rows(tmp_path, {**write, "ts": 5})
-    with pytest.raises(HistoryError, match='took has no unit; .* columns="duration=took:ms"'):
+    with pytest.raises(HistoryError, match=r'took has no unit; .* columns="duration=took:ms"'):
         read_json_rows(tmp_path, {"client": 1, "op": "write", "value": 1, "took": 2, "start": 1})
 
 
@@ -348,7 +348,7 @@ def test_mixing_null_and_empty_strings_gives_a_warning(tmp_path: Path) -> None:
 def test_lines_with_separators_are_a_table_if_their_columns_are_named(tmp_path: Path) -> None:
     (tmp_path / "run.log").write_text("who,what,found\n1,read,5\n")
     with pytest.raises(
-        HistoryError, match="the format is not recognised; .* name a table's columns with columns="
+        HistoryError, match=r"the format is not recognised; .* name a table's columns with columns="
     ):
         read(tmp_path / "run.log")
     history = read(tmp_path / "run.log", columns="process=who,function=what,result=found")

@@ -1,13 +1,12 @@
-"""No argument and no error of a watched call hides a violation, or causes a false alarm."""
+"""No argument of a watched call hides a violation, or causes a false alarm."""
 
 from __future__ import annotations
 
-import errno
 import json
 import queue
 import random
 import threading
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 
 import pytest
 from hypothesis import settings
@@ -17,28 +16,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.histories.writing import write
 from dscheck.specifications.specification import REFUSED
 from dscheck.testing import example, linearizable
+from histories.watched_store import Cell, Store
 from sampling import scale_count
-
-
-@pytest.fixture(params=["memory", "file", "converted", "merged"])
-def check(request, tmp_path):
-    """Return a function that verifies a recording, as it is or after it was stored."""
-
-    def verify_recording(recorder, **options):
-        source = recorder.history
-        if request.param == "file":
-            source = recorder.path
-        elif request.param == "converted":
-            write(source, source := tmp_path / "copy.jsonl")
-        elif request.param == "merged":
-            with Recorder(tmp_path / "other.jsonl") as other, other.call(source.functions[0]) as call:
-                call.outcome = "fail"
-            closed = recorder.path.read_text().replace('"truncated": true', '"truncated": false')
-            (tmp_path / "closed.jsonl").write_text(closed)
-            source = read([other.path, tmp_path / "closed.jsonl"])
-        return str(verify(source, **options).verdict)
-
-    return verify_recording
 
 
 class Basket:
@@ -72,31 +51,6 @@ def test_own_specification_gets_optional_arguments(is_correct, verdict, check):
     assert check(recorder, model=Pieces()) == verdict
 
 
-class Store:
-    def __init__(self, missing=KeyError):
-        self.values, self.missing = {}, missing
-
-    def put(self, name, value, timeout=None, ttl=None, nx=False, region="eu"):
-        if not nx or name not in self.values:
-            self.values[name] = value
-
-    def get(self, name, default=None):
-        return self.values.get(name, default)
-
-    def delete(self, name):
-        del self.values[name]
-
-    def load(self, key):
-        if key not in self.values:
-            raise self.missing
-        return self.values[key]
-
-    get_item = balance = load
-
-    def size(self):
-        return len(self.values)
-
-
 class Directory(Specification):
     """The whole store, with every argument in `call.argument`."""
 
@@ -128,20 +82,6 @@ class Entries(Specification):
         if call.function == "put":
             return state | {call.argument}
         return state if call.returned(len(state)) else REFUSED
-
-
-class Cell(Specification):
-    """One key of the store, with only the value in `call.argument`."""
-
-    name, functions = "cell", ("put", "get", "balance")
-
-    def initial(self):
-        return None
-
-    def step(self, state, call):
-        if call.function == "put":
-            return call.argument
-        return state if call.returned(state) else REFUSED
 
 
 @pytest.mark.sampled(3)
@@ -308,80 +248,6 @@ def test_a_malformed_description_is_refused(field, tmp_path):
         read(tmp_path / "run.jsonl")
 
 
-def make_error(name, base=Exception, message="x"):
-    return type(name, (base,), {})(message)
-
-
-def record_error(error, key, function="load", no_effect=(), **options):
-    """Record a read of `key` that raises the error, after the key x was lost."""
-    recorder, store = Recorder(no_effect=no_effect), Store(error)
-    watched = recorder.watch(store, **options)
-    watched.put("x", 1), getattr(watched, function)("x")
-    store.values.clear()
-    with pytest.raises(type(error)):
-        getattr(watched, function)(key)
-    return recorder
-
-
-ABSENT = [
-    make_error("Missing", LookupError),
-    make_error("NotFound"),
-    make_error("Nope", message="no such key: timeout"),
-    make_error("Gone", RuntimeError),
-    FileNotFoundError(errno.ENOENT, "x"),
-]
-TRANSIENT = [
-    TimeoutError(),
-    ConnectionResetError("empty reply"),
-    OSError(errno.EHOSTUNREACH, "x"),
-    make_error("ReadTimeout"),
-    make_error("ConnectionError"),
-    make_error("LeaderNotFound"),
-    RuntimeError("the request timed out"),
-]
-
-
-@pytest.mark.parametrize("error", ABSENT, ids=repr)
-def test_any_error_of_a_read_may_mean_not_found(error):
-    options = {"functions": "load=get"}
-    lost = verify(record_error(error, "x").history, **options)
-    assert str(lost.verdict) == "undecided"
-    assert type(error).__name__ in lost.sentence()
-    assert "not_found=" in str(lost)
-    assert verify(record_error(error, "y").history, **options)
-    declared = record_error(error, "x", not_found=type(error))
-    assert str(verify(declared.history, **options).verdict) == "violated"
-    assert verify(record_error(error, "x", not_found=()).history, **options)
-
-
-@pytest.mark.parametrize("error", TRANSIENT, ids=repr)
-def test_a_timeout_or_a_lost_connection_is_indeterminate(error):
-    assert verify(record_error(error, "x").history, functions="load=get")
-
-
-@pytest.mark.sampled(3)
-@pytest.mark.parametrize(("key", "verdict"), [("x", "undecided"), ("y", "holds")])
-@pytest.mark.parametrize("no_effect", [(), Exception])
-def test_errors_of_a_read_of_own_specification(key, verdict, no_effect, check):
-    assert check(record_error(ABSENT[1], key, "balance", no_effect), model=Cell()) == verdict
-
-
-def test_an_error_of_a_write_is_indeterminate():
-    recorder = Recorder()
-    watched = recorder.watch(Store())
-    watched.put("x", 1)
-    for write_badly in (lambda: watched.delete("y"), lambda: watched.put([], 2)):
-        with suppress(KeyError, TypeError):
-            write_badly()
-    watched.get("x")
-    assert verify(recorder.history)
-
-
-def test_not_found_takes_only_exception_types():
-    with pytest.raises(TypeError, match="not_found"):
-        Recorder().watch(Store(), not_found="NotFound")
-
-
 @pytest.mark.parametrize(
     ("result", "dequeued", "verdict"),
     [(None, 2, "undecided"), (1, 2, "undecided"), (None, 1, "undecided"), (False, 2, "violated")],
@@ -460,16 +326,3 @@ def test_concurrent_conditions_and_defaults_raise_no_false_alarm(tmp_path):
         (tmp_path / "run.jsonl").write_text("\n".join(map(json.dumps, lines)))
         verdicts.add(str(verify(tmp_path / "run.jsonl", model="kv").verdict))
     assert verdicts == {"holds", "undecided"}
-
-
-def test_an_error_in_no_effect_may_mean_not_found_unless_writes_raise_it():
-    error = make_error("Gone")
-    recorder = record_error(error, "x", no_effect=type(error))
-    assert str(verify(recorder.history, functions="load=get").verdict) == "undecided"
-
-    def put(key, value):
-        raise error
-
-    with pytest.raises(type(error)):
-        recorder.wrap(put)("y", 2)
-    assert verify(recorder.history, functions="load=get")
