@@ -3,6 +3,7 @@
 import ast
 import json
 import random
+import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -183,3 +184,35 @@ def test_in_a_few_rows_the_client_is_not_confused_with_the_value(tmp_path, heade
     log, code, _ = draft(tmp_path, "\n".join([f"{header},start,end", *timed]))
     assert f'result = parse_value(record.get("{field}"))' in code.read_text()
     assert verify(log, mapping=code, ignore="who")
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+def test_a_time_that_may_be_the_start_or_the_end_gives_no_verdict_until_it_is_answered(tmp_path, is_stale):
+    calls = sorted(simulate(is_stale=is_stale), key=lambda call: call["start"])
+    rows = [f"{c['verb']},{c['key']},{c['value'] or ''},{date(c['start'])},{c['took']}" for c in calls]
+    log, code, _ = draft(tmp_path, "\n".join(["op,key,value,time,took_us", *rows]))
+    result = verify(log, mapping=code)
+    assert (result.exit_code, "unanswered" in str(result)) == (3, True)
+    answered = re.sub(r"unanswered=\[.*?\],", "", code.read_text(), flags=re.DOTALL)
+    code.write_text(answered.replace("returned=record", "invoked=record") + "\n")
+    assert verify(log, mapping=code).exit_code == int(is_stale)
+
+
+@pytest.mark.parametrize("other", [{"what": "flush", "elapsed": 5}, {"what": "timeout while writing a"}])
+def test_a_record_that_may_be_an_operation_is_not_passed_over_in_silence(tmp_path, other):
+    log, code, _ = draft(tmp_path, lines(with_end_in_us)(simulate(is_stale=False)) + "\n" + json.dumps(other))
+    assert verify(log, mapping=code).exit_code == 3
+
+
+@pytest.mark.parametrize(("header", "cell"), [("nx", "true"), ("expected", "1")])
+@pytest.mark.parametrize(("stored", "value", "exit_code"), [("false", 2, 0), ("true", 3, 1)])
+def test_a_conditional_write_becomes_a_cas(tmp_path, header, cell, stored, value, exit_code):
+    rows = ["a,put,k,1,,,1,2", "a,put,k,2,,,3,4", f"b,put,k,3,{cell},{stored},5,6", f"a,get,k,{value},,,7,8"]
+    log, code, _ = draft(tmp_path, "\n".join([f"client,op,key,value,{header},done,start,end", *rows]))
+    assert verify(log, mapping=code).exit_code == exit_code, code.read_text()
+
+
+def test_a_bare_word_does_not_hide_the_pairs_of_a_line(tmp_path):
+    text = "op=put key=a value=1 start=1 end=2\nop=put key=b value=2 start=3 end=4\nop=get key=a miss start=5 end=6"
+    log, code, _ = draft(tmp_path, text)
+    assert read(log, mapping=code).operation(2).key == "a"

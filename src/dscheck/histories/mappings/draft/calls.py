@@ -107,6 +107,11 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
     if renamed := _fit_to_store(set(names.values())):
         names = {text: renamed[name] for text, name in names.items()}
         guesses.questions.append("Are the FUNCTIONS those of a key-value store?")
+    as_queue = match_functions(names.values(), "queue")
+    is_also_log = len(as_queue) == len(match_functions(names.values(), "log")) == len(set(names.values()))
+    if is_also_log and not any("offset" in one.words for one in guesses.sample.fields):
+        names = {text: as_queue[name].name for text, name in names.items()}
+        guesses.questions.append("Are the FUNCTIONS those of a queue, rather than of a log with offsets?")
     guesses.function_names = names
     guesses.meanings = meanings(names.values())
 

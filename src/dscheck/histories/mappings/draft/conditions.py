@@ -9,8 +9,9 @@ from dscheck.histories.mappings.draft.guesses import Condition, Guesses
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.draft.values import FLAGS, collect_values
 
-_IF_ABSENT: Final = re.compile(r"\bnx\b|none.?match|not.?exist|absent", re.IGNORECASE)
+_IF_ABSENT: Final = re.compile(r"\bnx\b|none.?match|not.?exist|absent|\bcreate\b", re.IGNORECASE)
 """As Redis, HTTP, DynamoDB and Java put it."""
+_EXPECTED: Final = {"match", "if", "where", "expected", "old"}
 _MOSTLY: Final = 0.75
 
 
@@ -27,7 +28,8 @@ def guess_condition(guesses: Guesses) -> None:
     for field in own:
         values = collect_values(field, writes)
         texts = {text.lower() for text in field.at(writes)} - {""}
-        is_expected = not texts <= FLAGS and sum(value in written for value in values) > _MOSTLY * len(values)
+        needed = 0 if field.words & _EXPECTED else _MOSTLY * len(values)
+        is_expected = not texts <= FLAGS and sum(value in written for value in values) > needed
         is_echo = all(
             text in ("", own) for text, own in zip(field.at(writes), argument.at(writes), strict=True)
         )

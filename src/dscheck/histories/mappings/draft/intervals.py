@@ -31,7 +31,7 @@ from dscheck.histories.mappings.draft.series import (
 Groups = dict[Field, npt.NDArray[np.intp]]
 """For each field that may name the clients, a number for the client of each operation."""
 
-_CLIENT_WORDS: Final = split_words("client thread worker session conn connection vu goroutine owner")
+_CLIENT_WORDS: Final = split_words("client thread worker session conn connection vu goroutine owner tid")
 _ADDRESS_WORDS: Final = split_words("addr address ip remote peer pid user process")
 _ROLE_WORDS: Final = {"invoked": START_WORDS, "returned": END_WORDS}
 _MAX_CONCURRENCY: Final = 64
@@ -146,28 +146,26 @@ def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
         -min((share for field, share in overlaps.items() if _is_evidence(field, groups)), default=0),
         share_rising(reading.ends, reading.tolerance) == 1,
         -reading.tolerance,
+        float(np.nansum(reading.ends - reading.starts)) // (count * max(reading.tolerance, 1) / 10),
         -float(np.nanmin(reading.starts)),  # a collector's time stamp is later than the program's own
     )
 
 
 def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
     """Return whether anything shows which of its times is the start, and which the end."""
-    if "duration" not in reading.series:
-        return True
-    if reading.names > reading.series["duration"].is_named:
+    if "duration" not in reading.series or reading.names > reading.series["duration"].is_named:
         return True
     spans = (reading.ends - reading.starts) * (1 if "returned" in reading.series else -1)
     other = reading._replace(starts=reading.starts + spans, ends=reading.ends + spans)
     for field in filter(lambda field: _is_evidence(field, groups), groups):
-        if not _share_overlapping(reading, groups[field]) and _share_overlapping(other, groups[field]):
+        own = _share_overlapping(reading, groups[field])
+        if own < _MAX_OVERLAP and own < _share_overlapping(other, groups[field]):
             return True
-    is_sorted, is_other_sorted = (share_rising(one.ends, one.tolerance) == 1 for one in (reading, other))
-    is_log = any(
-        {text.lower() for text in field.texts} & {"info", "debug"} for field in guesses.sample.fields
-    )
-    return is_sorted and (
-        (is_log and "returned" in reading.series) or ("invoked" in reading.series and not is_other_sorted)
-    )
+    if share_rising(reading.ends, reading.tolerance) < 1:
+        return False
+    if "invoked" in reading.series:  # the times are out of order, and adding the durations sorts them
+        return share_rising(other.ends, other.tolerance) < 1
+    return guesses.sample.is_log  # an export may be sorted by the start
 
 
 def _iter_questions(reading: _Intervals) -> Iterator[str]:

@@ -22,6 +22,7 @@ from dscheck.histories.formats.columns.statuses import (
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.not_found import is_not_found_error
+from dscheck.specifications.functions import ArgumentKind
 
 _PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
 _REFUSED: Final = re.compile(r"conn(ection)?.?refused|connectexception")
@@ -79,7 +80,9 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
     is_read = {name: one.may_find_nothing for name, one in guesses.meanings.items()}
     calls = list(zip(guesses.functions, field.at(guesses.returns), strict=True))
     of_writes = {text for name, text in calls if not is_read.get(name)}
-    has_nil_reads = any(
+    is_counter = any(one.argument is ArgumentKind.AMOUNT for one in guesses.meanings.values())
+    # false may mean "not found", unless the log has another way to say that, or no need to
+    is_false_a_failure = is_counter or any(
         is_read.get(name)
         and _lookup(known.get(text, "")) is Status.OK
         and not guesses.results[name].texts[row]
@@ -102,7 +105,7 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         elif is_not_found_error(word) or status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
             guesses.outcomes[text] = "absent"
         else:
-            guesses.outcomes[text] = "false" if word in BINARY and not has_nil_reads else "failure"
+            guesses.outcomes[text] = "false" if word in BINARY and not is_false_a_failure else "failure"
     if unclear:
         listed = shorten_input(", ".join(map(repr, unclear)))
         guesses.questions.append(f"What does {field.name} mean if it is {listed}? See OUTCOMES.")

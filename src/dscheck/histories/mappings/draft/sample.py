@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.files import read_head
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.mapping import assign_roles, split_header
 from dscheck.histories.mappings.fields import FieldPath, parse_value
@@ -20,6 +22,7 @@ from dscheck.histories.sources.records import ReadOptions, RecordReader
 
 MAX_WORDS: Final = 40
 """A field with more distinct texts holds no functions, events or outcomes."""
+_ARRAY: Final = re.compile(rb"\s*+\[\s*+[{\[]")
 _MAX_RECORDS: Final = 2_000
 _MAX_NAMES: Final = 80
 """The most fields that are taken from one object or text."""
@@ -81,6 +84,8 @@ class Sample(NamedTuple):
     records: str | None
     """Their path in the file's JSON values, if they are nested."""
     has_list_records: bool
+    is_log: bool
+    """Whether it has a line for each record and is no table, or else has log levels."""
     values: list[Any]
     """The JSON values or records that it was taken from."""
 
@@ -89,7 +94,8 @@ def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
     """Read the first records of the files. Raises HistoryError if there are none, or they are damaged."""
     records: list[Any] = []
     for path in paths:
-        with closing(RecordReader(str(path), path, options).read()) as stream:  # type: ignore[type-var]
+        log = RecordReader(str(path), path, options)
+        with closing(log.read()) as stream:  # type: ignore[type-var]
             records += [record for _, record in islice(stream, max(_MAX_RECORDS // len(paths), 1))]
     values = records
     if nested_path := _find_nested_records(records):
@@ -100,7 +106,10 @@ def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
     objects = [one if type(one) is dict else {} for one in objects]
     if not any(objects):
         raise HistoryError("the file has no records with fields", file=paths[0])
-    return Sample(list(_iter_fields(objects, ())), len(objects), nested_path, has_lists, values)
+    fields = list(_iter_fields(objects, ()))
+    has_lines = log.format != "table" and not nested_path and not _ARRAY.match(read_head(paths[0]))
+    is_log = has_lines or any({"info", "debug"} & {text.lower() for text in one.texts} for one in fields)
+    return Sample(fields, len(objects), nested_path, has_lists, is_log, values)
 
 
 def _find_nested_records(values: Sequence[Any]) -> str | None:

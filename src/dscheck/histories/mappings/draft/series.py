@@ -64,7 +64,7 @@ def share_rising(numbers: Numbers, tolerance: float = 0) -> float:
 
 def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
     """Return the times in a field, if they are dates, Unix times, or numbers under the name of a time."""
-    if field.share_filled(rows) < 0.5:
+    if field.share_filled(rows) < 0.5 or field.role == "duration":
         return None
     texts = field.at(rows)
     if (numbers := _parse_numbers(texts)) is None:

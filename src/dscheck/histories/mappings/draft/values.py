@@ -14,7 +14,7 @@ from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
 _VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta new")
-_KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition")
+_KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition doc pk")
 _SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "ttl"}
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
@@ -68,7 +68,11 @@ def guess_values(guesses: Guesses) -> None:
     written, read = _find_value_fields(operations)
     if read is None and written is not None and not written.share_filled(operations.reads):
         read = written if written.role != "argument" else None  # no read has found anything
-    if written is not None and read is not None and not (written.role or written.words & _VALUE_WORDS):
+    if (
+        written is not None
+        and read is not None
+        and not (written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS))
+    ):
         values = collect_values(written, operations.writes)
         repeated = set(values) & set(collect_values(read, operations.reads))
         is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))
@@ -113,6 +117,7 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
     written = {one: set(collect_values(one, writes)) for one in fields if one.share_filled(writes) > 0.5}
     read = {one: set(collect_values(one, reads)) for one in fields if one.share_filled(reads)}
     read = {field: values for field, values in read.items() if not _is_in_url(field, operations.guesses)}
+    read = {field: values for field, values in read.items() if not all(map(_URL.match, values)) or field.role}
     kinds = {function.argument for function in operations.guesses.meanings.values()}
     if ArgumentKind.TRANSFER in kinds:  # the reads return balances by account
         return None, next(

@@ -191,11 +191,14 @@ class _Writer:
         operands = (*self._guesses.iter_value_fields(), *filter(None, [self._roles.get("key")]))
         operand = next((one for one in reversed(operands) if one.words and not one.overlaps(field)), None)
         rows = sorted({*range(self._guesses.sample.size)} - {*self._guesses.calls, *self._guesses.returns})
-        fields = self._guesses.sample.fields
-        if any(_PROBLEM.search(text) for one in fields for text in one.at(rows)):
-            self._guesses.unanswered.append(
-                "Some records without a function report errors. Are they operations?"
+        texts = (text for one in self._guesses.sample.fields for text in one.at(rows))
+        duration = self._roles.get("duration")
+        if any(map(_PROBLEM.search, texts)) or (duration and duration.words and duration.share_filled(rows)):
+            question = (
+                "Some records without a known function have a duration or an error. Are they operations?"
             )
+            self._guesses.unanswered.append(question)
+        operand = duration if duration and duration.words and not duration.share_filled(rows) else operand
         if operand is not None and not operand.share_filled(rows):
             yield f"    return None if {self._get(operand)} else []  # None: unknown; []: no operation"
         elif rows:
