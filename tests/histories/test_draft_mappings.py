@@ -213,6 +213,7 @@ def test_a_conditional_write_becomes_a_cas(tmp_path, header, cell, stored, value
 
 
 def test_a_bare_word_does_not_hide_the_pairs_of_a_line(tmp_path):
-    text = "op=put key=a value=1 start=1 end=2\nop=put key=b value=2 start=3 end=4\nop=get key=a miss start=5 end=6"
+    writes = "op=put key=a value=1 start=1 end=2\nop=put key=b value=2 start=3 end=4\n"
+    text = writes + "op=get, key=a, miss start=5 end=6"
     log, code, _ = draft(tmp_path, text)
     assert read(log, mapping=code).operation(2).key == "a"

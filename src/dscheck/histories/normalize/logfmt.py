@@ -37,11 +37,11 @@ def parse_logfmt(line: str) -> dict[str, str]:
 
 
 def find_pairs(line: str) -> dict[str, str]:
-    """Return the pairs of a line, also if other words stand between them."""
-    if fields := parse_logfmt(line):
+    """Return the pairs of a line, also if commas or other words stand between them."""
+    if ", " not in line and (fields := parse_logfmt(line)):
         return fields
     try:
-        return {name: _unquote(value) for name, value in _SEPARATE_PAIR.findall(line)}
+        return {name: _unquote(value.removesuffix(",")) for name, value in _SEPARATE_PAIR.findall(line)}
     except ValueError:
         return {}
 

@@ -29,7 +29,7 @@ def guess_condition(guesses: Guesses) -> None:
         values = collect_values(field, writes)
         texts = {text.lower() for text in field.at(writes)} - {""}
         needed = 0 if field.words & _EXPECTED else _MOSTLY * len(values)
-        is_expected = not texts <= FLAGS and sum(value in written for value in values) > needed
+        is_expected = not (needed and texts <= FLAGS) and sum(value in written for value in values) > needed
         is_echo = all(
             text in ("", own) for text, own in zip(field.at(writes), argument.at(writes), strict=True)
         )

@@ -252,7 +252,7 @@ class _Writer:
         yield f"if function == {_quote(condition.function)} and {is_set}:"
         yield f'    function, argument = "cas", ({expected}, argument)'
         if condition.result is not None:
-            yield f"    result = {self._get_value(condition.result)}"
+            yield f'    result = {self._get_value(condition.result)} in (True, 1, "t")'
 
     def _iter_events(self) -> Iterator[str]:
         guesses, shared = self._guesses, ("process", "id", "time", "micro")
