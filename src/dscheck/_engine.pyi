@@ -514,9 +514,9 @@ class ParseError(Exception):
 def count_object_lines(chunk: bytes, opener: int) -> int | None:
     """Count the line feeds. Return None if one is followed by anything but `{`, `opener` or a line feed."""
 
-_Column: TypeAlias = tuple[memoryview, Cells]
+_EncodedColumn: TypeAlias = tuple[memoryview, Cells]
 """The code of each row as int32, and the distinct cells."""
-_Table: TypeAlias = tuple[list[str], list[_Column], memoryview, list[tuple[int, list[str]]]]
+_Table: TypeAlias = tuple[list[str], list[_EncodedColumn], memoryview, list[tuple[int, list[str]]]]
 """The names of JSON fields, the columns, the line of each row as int64, and the rows that may not be data."""
 
 @final
@@ -544,7 +544,7 @@ class Cells:
     def missing() -> Cells:
         """Return a list of one missing cell."""
     @staticmethod
-    def merge(parts: list[Cells]) -> _Column:
+    def merge(parts: list[Cells]) -> _EncodedColumn:
         """Return the column that has the cells of all parts as its rows."""
     def __len__(self) -> int: ...
     def decode(self, start: int, stop: int, missing: object, parse: Callable[[str], Any]) -> list[Any]:

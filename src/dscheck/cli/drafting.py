@@ -34,7 +34,8 @@ def with_draft_option(command: Callable[..., Any], section: str) -> Callable[...
 
     text = "Write a mapping for --mapping, with the best guesses and the open questions, and do nothing else."
     path_type = click.Path(dir_okay=False, allow_dash=True, path_type=Path)
-    return option(section, _FLAG, type=path_type, metavar="FILE", help=text)(run)
+    decorated: Callable[..., Any] = option(section, _FLAG, type=path_type, metavar="FILE", help=text)(run)
+    return decorated
 
 
 def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]) -> None:

@@ -85,7 +85,7 @@ def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int
 
 def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     if history.micro is not None:
-        return _mark_transactions(history) & (lifetimes != NEVER).any()
+        return _mark_transactions(history) & bool((lifetimes != NEVER).any())
     declared = meanings(history.functions).items()
     is_read = history.calls(*(name for name, one in declared if one.is_lookup))
     overwrites = history.calls(*(name for name, one in declared if one.overwrites))
