@@ -535,11 +535,25 @@ class TableSplitter:
         """Return the table, or None after giving up."""
 
 @final
+class RecordParser:
+    """Gives the same dicts as `json`, but faster, since successive records share their names."""
+
+    def __new__(cls, parse_json: Callable[[str], Any]) -> Self: ...
+    def parse(self, line: str) -> dict[str, Any] | None:
+        """Return None unless the line is one object in strict JSON."""
+
+@final
 class Cells:
     """An immutable list of cells, stored as text."""
 
     @staticmethod
     def of_texts(texts: Iterable[str]) -> Cells: ...
+    @staticmethod
+    def of_scalars(objects: list[Any], attribute: str | None, missing: object) -> _Column | None:
+        """Return the column of some objects, or of one attribute of each.
+
+        Return None unless each cell is `missing`, None, a Boolean, a 64-bit integer or a valid string.
+        """
     @staticmethod
     def missing() -> Cells:
         """Return a list of one missing cell."""

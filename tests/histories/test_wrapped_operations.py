@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from dscheck import verify
+from dscheck import Op, mapping, verify
 from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.reading import read
@@ -78,6 +78,54 @@ def test_a_second_list_with_keys_and_values_is_a_doubt(tmp_path: Path) -> None:
     assert verify(save(tmp_path / "a.json", document)).verdict.value == "holds"
     document["at_the_end"] = [{"key": "x", "value": 1}]
     assert verify(save(tmp_path / "b.json", document)).verdict.value == "undecided"
+
+
+READS_FIVE = [{**STALE_READ[2], "value": 5, "start_ms": 1, "end_ms": 2}, *STALE_READ[:2]]
+
+
+@mapping(records="history", time_unit="ms")
+def map_history(record: Any) -> Op:
+    times = {"invoked": record["start_ms"], "returned": record["end_ms"]}
+    return Op(record["op"], value=record["value"], key=record["key"], process=record["client"], **times)
+
+
+@pytest.mark.parametrize("options", [{}, {"mapping": map_history}], ids=["table", "mapping"])
+@pytest.mark.parametrize(
+    ("fields", "verdict"),
+    [
+        ({"initial": 5}, "holds"),
+        ({"initial": 4}, "violated"),
+        ({"initial": {"x": 5}}, "undecided"),
+        ({"config": {"initialValue": 4}}, "undecided"),
+        ({"before": 5}, "undecided"),
+        ({"fixture": [{"x": "5"}]}, "undecided"),
+        ({"seed": 4, "clients": 2, "initial": None}, "violated"),
+    ],
+)
+def test_a_field_beside_the_list_may_have_initial_values(
+    fields: Any, verdict: str, options: Any, tmp_path: Path
+) -> None:
+    path = save(tmp_path / "log.json", {**fields, "history": READS_FIVE})
+    assert verify(path, consistency=["linearizable"], **options).verdict.value == verdict
+
+
+def test_such_a_field_excuses_only_the_keys_that_show_its_values(tmp_path: Path) -> None:
+    stale = [{**record, "key": "y", "client": 5 + record["client"]} for record in STALE_READ]
+    path = save(tmp_path / "log.json", {"before": 5, "history": READS_FIVE + stale})
+    assert verify(path, consistency=["linearizable"]).verdict.value == "violated"
+
+
+def test_such_a_field_can_be_settled_with_options(tmp_path: Path) -> None:
+    path = save(tmp_path / "log.json", {"before": 5, "history": READS_FIVE})
+    assert verify(path, consistency=["linearizable"], ignore=["before"]).verdict.value == "violated"
+    assert verify(path, consistency=["linearizable"], ignore=["before"], initial=5).verdict.value == "holds"
+
+
+def test_the_initial_value_of_one_document_is_not_that_of_another(tmp_path: Path) -> None:
+    other = [{**record, "key": "y", "client": 5 + record["client"]} for record in READS_FIVE]
+    first = save(tmp_path / "a.json", {"initial": 4, "history": STALE_READ[:2]})
+    second = save(tmp_path / "b.json", {"initial": 5, "history": other})
+    assert verify(read([first, second]), consistency=["linearizable"]).verdict.value == "undecided"
 
 
 def test_documents_with_a_key_each_stay_apart(tmp_path: Path) -> None:

@@ -16,6 +16,6 @@ mod times;
 
 pub use cells::{Cells, ColumnBuilder, Kind};
 pub use delimited::{DelimitedSplitter, Dialect};
-pub use objects::{ObjectSplitter, split_fields};
+pub use objects::{ObjectSplitter, scan_object, split_fields};
 pub use stream::{Split, Splitter, Stream};
 pub use times::{Time, parse_integer, parse_time};

@@ -14,10 +14,11 @@ const LONGEST_TOKEN: usize = 16;
 /// Objects with more names are likely to be values, and a column for each name would take too much memory.
 const MAX_NESTED_NAMES: usize = 256;
 
-struct Field<'a> {
-    name: Cow<'a, str>,
-    kind: Kind,
-    text: Cow<'a, str>,
+/// A name and its cell.
+pub struct Field<'a> {
+    pub name: Cow<'a, str>,
+    pub kind: Kind,
+    pub text: Cow<'a, str>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -113,6 +114,17 @@ pub fn split_fields(cells: &Cells) -> Option<Split> {
     }
     table.columns.iter_mut().for_each(|column| column.pad(cells.len()));
     Some(table)
+}
+
+/// Returns the fields of a text that is one object, with nothing but white space after it.
+pub fn scan_object(whole: &str) -> Option<Vec<Field<'_>>> {
+    if !whole.starts_with('{') {
+        return None;
+    }
+    let (mut text, mut fields) = (Text::new(whole, true, true), Vec::with_capacity(16));
+    scan_fields(&mut text, &mut fields, 0)?;
+    Json::skip_space(&mut text).ok()?;
+    text.peek().is_none().then_some(fields)
 }
 
 /// Appends the fields of the object at the cursor.

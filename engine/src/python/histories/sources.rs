@@ -9,7 +9,8 @@ use crate::python::interrupts::check_memory;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyIndexError;
 use pyo3::prelude::*;
-use pyo3::types::{PyList, PyMemoryView, PyString};
+use pyo3::types::{PyBool, PyInt, PyList, PyMemoryView, PyString};
+use std::fmt::Write;
 
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<TableSplitter>()?;
@@ -31,6 +32,23 @@ fn export_table(py: Python<'_>, table: Split) -> PyResult<Table<'_>> {
     let columns =
         table.columns.into_iter().map(|column| export_column(py, column)).collect::<PyResult<_>>()?;
     Ok((table.names, columns, SharedColumn::Int64(table.lines).into_memoryview(py)?, table.set_aside))
+}
+
+/// Adds a string, an integer, a Boolean or `None`. Returns `None` for an object that would not decode as itself.
+fn push_scalar(column: &mut ColumnBuilder, cell: &Bound<'_, PyAny>, digits: &mut String) -> Option<()> {
+    if cell.is_none() {
+        column.push(Kind::Null, "");
+    } else if let Ok(text) = cell.cast_exact::<PyString>() {
+        column.push(Kind::Text, text.to_str().ok()?);
+    } else if let Ok(boolean) = cell.cast_exact::<PyBool>() {
+        column.push(Kind::Boolean, if boolean.is_true() { "true" } else { "false" });
+    } else {
+        let integer: i64 = cell.cast_exact::<PyInt>().ok()?.extract().ok()?;
+        digits.clear();
+        write!(digits, "{integer}").ok()?;
+        column.push(Kind::Integer, digits);
+    }
+    Some(())
 }
 
 /// Splits one file into columns, chunk by chunk.
@@ -92,6 +110,25 @@ impl Cells {
             cells.push(Kind::Text, &text?.cast::<PyString>()?.to_string_lossy());
         }
         Ok(Self(cells))
+    }
+
+    /// Returns the column of some objects, or of one attribute of each, or `None` unless all are scalars.
+    #[staticmethod]
+    fn of_scalars<'py>(
+        objects: &Bound<'py, PyList>,
+        attribute: Option<&Bound<'py, PyString>>,
+        missing: &Bound<'py, PyAny>,
+    ) -> PyResult<Option<Column<'py>>> {
+        let (mut column, mut digits) = (ColumnBuilder::default(), String::new());
+        for object in objects {
+            let cell = if let Some(name) = attribute { object.getattr(name)? } else { object };
+            if cell.is(missing) {
+                column.push(Kind::Missing, "");
+            } else if push_scalar(&mut column, &cell, &mut digits).is_none() {
+                return Ok(None);
+            }
+        }
+        export_column(objects.py(), column).map(Some)
     }
 
     /// Returns the column that has the cells of all parts as its rows.

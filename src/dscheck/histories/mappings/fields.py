@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache, partial
 from itertools import chain
@@ -117,8 +117,10 @@ def read_whole(values: Iterable[Any]) -> None:
 class UnreadFields:
     """The cells of the fields that a mapping has not read so far, with one cell for each record."""
 
-    def __init__(self) -> None:
+    def __init__(self, ignored: Collection[str]) -> None:
         self.usage = Usage()
+        self._ignored = ignored
+        """The fields that are only listed, so that their cells are not needed."""
         self._count = 0
         self._parts: dict[FieldPath, dict[int, Column]] = {}
         """For each field, its cells by the index of their first record."""
@@ -137,10 +139,13 @@ class UnreadFields:
         elif is_logfmt:
             records = list(map(_drop_pairs_from_text, records))
         for path, column in _iter_unread(records, self.usage, ()):
-            if path in self._parts or len(self._parts) < _MAX_FIELDS:
-                self._parts.setdefault(path, {})[self._count] = Column.of(column())
-            else:
+            if path not in self._parts and len(self._parts) >= _MAX_FIELDS:
                 self._dropped.add(path)
+            elif path[0] in self._ignored:
+                self._parts[path] = {}
+            else:
+                found = column()
+                self._parts.setdefault(path, {})[self._count] = Column.of_scalars(found) or Column.of(found)
         self._count += len(records)
 
     def to_columns(self) -> dict[str, Column]:
@@ -179,7 +184,10 @@ def _iter_unread(
 ) -> Iterator[tuple[FieldPath, Callable[[], list[Any]]]]:
     """Yield the path of each field that was not read, and a function that returns its cells."""
     objects = [record if type(record) is dict else _merge_objects(record) for record in records]
-    for name in dict.fromkeys(chain.from_iterable(objects)):
+    names: dict[Any, Any] = {}
+    for one in objects:
+        names |= one
+    for name in names:
         if name in usage.read and name not in usage.nested:
             continue
         list_cells = partial(_list_cells, objects, name)

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import inspect
 import traceback
+from array import array
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from itertools import islice
-from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
 
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.errors import DscheckError
@@ -23,7 +26,8 @@ from dscheck.histories.formats.columns.tables import read_exact_table
 from dscheck.histories.history import History, Suspect
 from dscheck.histories.locations import find_common_folder, get_line_offset, unpack_errors, unpack_lines
 from dscheck.histories.mappings.events import Item, pair_events
-from dscheck.histories.mappings.fields import UnreadFields, read_whole, track
+from dscheck.histories.mappings.fields import UnreadFields, track
+from dscheck.histories.mappings.items import Items
 from dscheck.histories.mappings.notation import (
     Invoke,
     MappingOptions,
@@ -33,21 +37,21 @@ from dscheck.histories.mappings.notation import (
     get_options,
     load_mapping,
 )
-from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.initial_fields import with_initial_fields
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.validation import validate
 
 Sources = Mapping[Path, Path | Sequence[Any]]
 """The file or the records of each log, by its name."""
+Lines = npt.NDArray[np.int64]
 
 FORMAT: Final = "mapping"
 _BATCH_RECORDS: Final = 1 << 13
 _MAX_ERROR_WIDTH: Final = 300
 _ITEM_TYPES: Final = frozenset((Op, Invoke, Return))
-_VALUE_ROLES: Final = ("argument", "result", "value")
 _TIME_ROLES: Final = ("invoked", "returned", "duration")
-_OPTIONAL_ROLES: Final = ("process", "key", "outcome", "error", *_TIME_ROLES, "micro", "transaction")
 
 
 def read_mapped(mapping: MappingSource, sources: Sources, read_options: ReadOptions) -> History:
@@ -73,11 +77,11 @@ def _read_logs(
     function: Callable[..., Any], options: MappingOptions, logs: Sequence[RecordReader], name: str
 ) -> History:
     """Build the history. With several logs, its lines are packed."""
-    run = _MappingRun(function)
+    run = _MappingRun(function, options.ignore)
     with collect_garbage_rarely():
         for index, log in enumerate(logs):
             run.read(log, get_line_offset(index) if len(logs) > 1 else 0)
-        if not run.items:
+        if not run.lines:
             problem = "the mapping returned no operation" if run.passed_over else "there are no records"
             raise HistoryError(problem, fix="return an Op for each record of an operation")
         try:
@@ -89,8 +93,9 @@ def _read_logs(
     passed_over = count_omission(run.passed_over, "record", "passed over by the mapping", ignored=True)
     left_out = [*account.left_out, passed_over, run.unread.omission]
     history = with_account(history, guesses=account.guesses, left_out=left_out)
+    history = with_initial_fields(history, [log.other_fields for log in logs], options.ignore)
     history = _with_questions(history, options.unanswered)
-    lines = [operation_lines[index] for index in run.first_items]
+    lines = operation_lines[np.asarray(run.first_items)]
     return with_unused_columns(
         history, run.unread.to_columns(), lines, ignored=options.ignore, is_mapped=True
     )
@@ -112,48 +117,49 @@ def _name_mapping(function: Callable[..., Any]) -> Guess:
 class _MappingRun:
     """Collects what a mapping returns, and the fields that it does not read."""
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], ignored: Sequence[str]) -> None:
         self._map = _bind_notes(function)
-        self.items: list[Item] = []
-        self.lines: list[int] = []
+        self.items = Items()
+        self.lines = array("q")
         """The line of each item."""
-        self.first_items: list[int] = []
+        self.first_items = array("q")
         """For each record that was not passed over, the index of its first item."""
         self.passed_over = 0
-        self.unread = UnreadFields()
+        self.unread = UnreadFields(ignored)
 
     def read(self, log: RecordReader, line_offset: int) -> None:
         records = log.read()
         while batch := list(islice(records, _BATCH_RECORDS)):
-            start = len(self.items)
-            used = self._map_batch(batch, log.name, line_offset)
-            for role in (*_VALUE_ROLES, "key", "micro"):
-                read_whole([getattr(item, role, None) for item in self.items[start:]])
+            items, used = self._map_batch(batch, log.name, line_offset)
+            self.passed_over += len(batch) - len(used)
+            self.items.add(items)
             self.unread.add(used, is_logfmt=log.format == "logfmt")
 
-    def _map_batch(self, batch: Iterable[tuple[int, Any]], file: str, line_offset: int) -> list[Any]:
-        """Map some records, and return those that were not passed over."""
-        used, usage, items, apply = [], self.unread.usage, self.items, self._map
+    def _map_batch(
+        self, batch: Iterable[tuple[int, Any]], file: str, line_offset: int
+    ) -> tuple[list[Item], list[Any]]:
+        """Map some records. Return their items, and the records that were not passed over."""
+        items: list[Item] = []
+        used, usage, lines, apply = [], self.unread.usage, self.lines, self._map
         for line, record in batch:
-            count = len(items)
+            first = len(lines)
             try:
                 result = apply(track(record, usage))
                 if type(result) in _ITEM_TYPES:
                     items.append(result)
-                    self.lines.append(line + line_offset)
+                    lines.append(line + line_offset)
+                elif several := _list_items(result, record):
+                    items += several
+                    lines.extend([line + line_offset] * len(several))
                 else:
-                    items += _list_items(result, record)
-                    self.lines += [line + line_offset] * (len(items) - count)
+                    continue
             except (KeyboardInterrupt, MemoryError):
                 raise
             except BaseException as error:  # SystemExit too: a mapping must not set the exit status
                 raise _locate(error, record, file, line) from error
-            if len(items) == count:
-                self.passed_over += 1
-            else:
-                used.append(record)
-                self.first_items.append(count)
-        return used
+            used.append(record)
+            self.first_items.append(first)
+        return items, used
 
 
 def _bind_notes(function: Callable[..., Any]) -> Callable[[Any], Any]:
@@ -195,25 +201,24 @@ def _locate(error: BaseException, record: Any, file: str, line: int) -> HistoryE
     return HistoryError(code + text, file=file, line=line, fix=fix)
 
 
-def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tuple[History, list[int]]:
+def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tuple[History, Lines]:
     """Return the history and, for each item, the line of the operation that it belongs to."""
     units = dict.fromkeys(("invoked", "returned"), options.time_unit) | {"duration": options.duration_unit}
-    operations: list[Any] = run.items
-    lines, item_lines, is_timed = run.lines, list(run.lines), True
-    if any(not isinstance(item, Op) for item in run.items):
-        operations, first, last, is_timed = pair_events(run.items, run.lines)
-        lines = [run.lines[index] for index in first]
-        for index, line in zip(last, lines, strict=True):
-            item_lines[index] = line
+    lines, item_lines, is_timed = run.lines, np.array(run.lines), True
+    if run.items.has_events:
+        operations, first, last, is_timed = pair_events(run.items.to_objects(), run.lines)
+        run.items.replace(operations)
+        lines = array("q", [run.lines[index] for index in first])
+        item_lines[last] = lines
     if not is_timed:
         _check_one_file(run.lines)
         units = dict.fromkeys(_TIME_ROLES, "ns")
-    columns = _transpose(operations)
+    columns = run.items.pop_columns()
     _check_columns(columns, lines)
     if timedelta in columns.get("duration", Column.of(())).types:
         columns["duration"] = columns["duration"].recode(_format_timedelta)
     if "transaction" in columns:
-        item_lines = _find_first_steps(operations, lines, item_lines)
+        item_lines = _find_first_steps(columns, lines, item_lines)
     known_units = {role: unit for role, unit in units.items() if unit and role in columns}
     try:
         history = read_exact_table(name, FORMAT, columns, lines, known_units)
@@ -226,22 +231,6 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
 
 def _drop_table_advice(fix: str) -> str | None:
     return "; ".join(part for part in fix.split("; ") if "{columns=" not in part) or None
-
-
-def _transpose(operations: Sequence[Op]) -> dict[str, Column]:
-    """Return the column of each role that some operation has."""
-    columns = {"function": Column.of(map(attrgetter("function"), operations))}
-    for roles, default in ((_VALUE_ROLES, ...), (_OPTIONAL_ROLES, None), (("final",), False)):
-        for role in roles:
-            cells = list(map(attrgetter(role), operations))
-            if any(cell is not default for cell in cells):
-                columns[role] = Column.of(cells)
-    for role in columns.keys() & _VALUE_ROLES:
-        if type(...) in columns[role].types:
-            columns[role] = columns[role].recode(lambda cell: MISSING if cell is ... else cell)
-    if columns.keys().isdisjoint(("result", "value")):  # without a column, each result would be nil
-        columns["result"] = Column.repeat(MISSING, len(operations))
-    return columns
 
 
 def _check_columns(columns: Mapping[str, Column], lines: Sequence[int]) -> None:
@@ -270,15 +259,16 @@ def _format_timedelta(cell: Any) -> Any:
     return f"{cell // timedelta(microseconds=1)}us" if isinstance(cell, timedelta) else cell
 
 
-def _find_first_steps(operations: Sequence[Op], lines: Sequence[int], item_lines: Sequence[int]) -> list[int]:
+def _find_first_steps(columns: Mapping[str, Column], lines: Sequence[int], item_lines: Lines) -> Lines:
     """Replace the line of each step by that of the first step of its transaction."""
+    processes = columns.get("process") or Column.repeat(None, len(lines))
     first_lines: dict[tuple[str, str], int] = {}
     starts = {
-        line: first_lines.setdefault((str(operation.process), str(operation.transaction)), line)
-        for operation, line in zip(operations, lines, strict=True)
-        if operation.transaction is not None
+        line: first_lines.setdefault((str(process), str(transaction)), line)
+        for process, transaction, line in zip(processes, columns["transaction"], lines, strict=True)
+        if transaction is not None
     }
-    return [starts.get(line, line) for line in item_lines]
+    return np.array([starts.get(line, line) for line in item_lines.tolist()], np.int64)
 
 
 def _without_times(history: History) -> History:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from dscheck.common.account import Guess, Omission
 from dscheck.histories.accounting import count_omission
@@ -32,6 +32,8 @@ class Report:
     """The number of dropped lines by reason."""
     left_out: list[Omission] = field(default_factory=list)
     """Other omissions, such as unused sheets."""
+    documents: list[dict[str, Any]] = field(default_factory=list)
+    """For each JSON document whose list was read, its other fields."""
     error: HistoryError | None = None
 
     def refuse(self, problem: str, *, line: int | None = None, fix: str | None = None) -> None:

@@ -57,6 +57,17 @@ class Column(Sequence[Any]):
         return cls(np.frombuffer(codes, np.int32), EncodedCells(distinct))
 
     @classmethod
+    def of_scalars(
+        cls, objects: list[Any], attribute: str | None = None, missing: object = MISSING
+    ) -> Column | None:
+        """Encode objects, or one attribute of each, in the engine, which takes less time and memory.
+
+        The cell `missing` becomes MISSING. Return None unless the others are None, bool, int or str.
+        """
+        encoded = Cells.of_scalars(objects, attribute, missing)
+        return None if encoded is None else cls.from_engine(*encoded)
+
+    @classmethod
     def repeat(cls, cell: Any, count: int) -> Column:
         """Return a column with the same cell in each of `count` rows."""
         return cls(np.zeros(count, np.int32), [cell] if count else [])
@@ -64,7 +75,10 @@ class Column(Sequence[Any]):
     @classmethod
     def concatenate(cls, parts: Iterable[Sequence[Any]]) -> Column:
         """Return the rows of several columns, one after another."""
-        columns = list(map(cls.of, parts))
+        parts = list(parts)
+        if not any(isinstance(part, Column) for part in parts):
+            return cls.of(chain.from_iterable(parts))
+        columns = [cls.of(part) for part in parts if len(part)]
         encoded = [cells for column in columns if (cells := column._get_engine_cells()) is not None]
         if len(encoded) == len(columns):
             merged = cls.from_engine(*Cells.merge(encoded))
@@ -210,6 +224,8 @@ def _make_key(cell: Any) -> Hashable:
     kind = type(cell)
     if kind in _EXACT_TYPES:
         return cell  # type: ignore[no-any-return]
+    if kind is bool or cell is MISSING:
+        return kind, cell
     if kind is float:
         return cell if 0 < cell % 1 < 1 else (kind, repr(cell))  # a whole float equals an int
     if kind is list or kind is tuple:

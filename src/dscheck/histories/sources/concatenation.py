@@ -37,6 +37,7 @@ def concatenate(parts: Sequence[Rows], mapping: Mapping[str, str]) -> tuple[Rows
     for part in parts:
         report.guesses += part.report.guesses
         report.left_out += part.report.left_out
+        report.documents += part.report.documents or [{}]
         report.dropped += part.report.dropped
     truncated_rows = sum(part.truncated_rows for part in parts)
     offsets = [get_line_offset(index) for index, part in enumerate(parts) if len(part.lines)] or [0]

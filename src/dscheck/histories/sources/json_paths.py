@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 _MAX_DEPTH: Final = 8
@@ -32,6 +33,15 @@ def find_items(value: Any, path: str) -> tuple[list[Any], int]:
             else:
                 lacking += 1
     return items, lacking
+
+
+def iter_fields(owner: Mapping[str, Any], path: str, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the fields with their paths. The objects on the way to `path` are replaced by their fields."""
+    for name, value in owner.items():
+        if type(value) is dict and path.startswith(f"{prefix}{name}."):
+            yield from iter_fields(value, path, f"{prefix}{name}.")
+        else:
+            yield f"{prefix}{name}", value
 
 
 def list_record_paths(value: Any) -> list[str]:

@@ -14,6 +14,7 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from dscheck._engine import RecordParser
 from dscheck.common.account import Account, Guess
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.files import is_stream, peek, read_decompressed
@@ -23,7 +24,7 @@ from dscheck.histories.normalize.logfmt import find_pairs, parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
 from dscheck.histories.normalize.text import is_binary, normalise_text
-from dscheck.histories.sources.json_paths import find_items, list_record_paths
+from dscheck.histories.sources.json_paths import find_items, iter_fields, list_record_paths
 from dscheck.histories.sources.rows import Header, find_header, take_first_line
 from dscheck.histories.sources.table_records import (
     SKIP_FIX,
@@ -71,6 +72,8 @@ class RecordReader:
         self.name, self._source, self._options = name, source, options
         self.format = "records"
         """Once reading has begun: json, table, logfmt or text; or records, if they come from Python."""
+        self.other_fields: dict[str, Any] = {}
+        """After reading a single JSON value: its fields beside the path of the option `records`."""
         self._report = Report(Path(name))
         self._lines: Iterator[str] = iter(())
         self._line_count = 0
@@ -165,9 +168,12 @@ class RecordReader:
         return bool({".csv", ".tsv"} & {*Path(self.name.lower()).suffixes})
 
     def _parse_json_lines(self, lines: Iterable[tuple[int, str]]) -> Iterator[Record]:
-        decode = json.JSONDecoder().raw_decode
+        decode, parse_strict = json.JSONDecoder().raw_decode, RecordParser(json.loads).parse
         record: Any = {}
         for number, line in lines:
+            if (parsed := parse_strict(line)) is not None:
+                yield number, (record := parsed)
+                continue
             start = 0 if line[0] == "{" else self._find_object(line, number, record)
             if start is None:
                 continue
@@ -213,8 +219,9 @@ class RecordReader:
 
     def _iter_items(self, values: Iterator[Record], path: str) -> Iterator[Record]:
         first = list(islice(values, 1))
-        is_found, number = False, 0
+        is_found, number, count = False, 0, 0
         for line, value in chain(first, values):
+            count += 1
             items, lacking = find_items(value, path)
             is_found = is_found or bool(items) or not lacking
             self._report.dropped[f"without {path}"] += bool(lacking)
@@ -222,6 +229,9 @@ class RecordReader:
             yield from enumerate(items, start)
             number = start + len(items) - 1
         self._line_count = max(self._line_count, number)
+        if count == 1 and type(document := first[0][1]) is dict:
+            others = iter_fields(document, path)
+            self.other_fields = {name: one for name, one in others if not f"{path}.".startswith(f"{name}.")}
         if first and not is_found:
             paths = ", ".join(list_record_paths(first[0][1]))
             fix = f"the lists of objects are at {paths}" if paths else "omit records="

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -15,9 +15,11 @@ from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.normalize.logfmt import parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import Report
-from dscheck.histories.sources.column import Column, transpose
-from dscheck.histories.sources.json_paths import find_items, list_record_paths
+from dscheck.histories.sources.column import MISSING, Column, transpose
+from dscheck.histories.sources.initial_fields import INITIAL
+from dscheck.histories.sources.json_paths import find_items, iter_fields, list_record_paths
 from dscheck.histories.sources.rows import Rows, is_header
+from dscheck.histories.vocabulary import current_vocabulary
 
 MAPPING_FIX: Final = "it needs a mapping, which `dscheck verify --draft-mapping FILE` starts"
 _SAMPLE_ROWS: Final = 100
@@ -73,7 +75,7 @@ def _list_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> set[str]:
 
 def _load_list(document: Mapping[str, Any], path: str, report: Report) -> Rows | None:
     """Return the objects at a path, numbered from 1. Return None if the path passes through another list."""
-    others = dict(_iter_fields(document, path))
+    others = dict(iter_fields(document, path))
     records = others.pop(path, None)
     if type(records) is not list or any(type(record) is not dict for record in records):
         return None
@@ -83,11 +85,18 @@ def _load_list(document: Mapping[str, Any], path: str, report: Report) -> Rows |
     if keys and "key" not in _list_roles(_list_headers(records, {}), {}):  # other files may have other keys
         headers.append(keys[0])
         columns.append(Column.repeat(others.pop(keys[0]), len(records)))
+    for name in sorted(current_vocabulary().ignored):
+        if name not in headers and any(f"{name}.".startswith(f"{other}.") for other in others):
+            others.pop(name, None)
+            headers.append(name)  # it is then listed as ignored, like a column
+            columns.append(Column.repeat(MISSING, len(records)))
     suspected = [name for name, value in others.items() if _may_be_operations(value)]
     doubt = name_omission("field", suspected, "may have operations", remedy=MAPPING_FIX)
     report.guesses.append(Guess("records", path))
+    report.documents.append(others)
+    used = [*suspected, INITIAL] if type(others.get(INITIAL)) is int else suspected
     report.left_out += [
-        name_omission("field", [name for name in others if name not in suspected], remedy=MAPPING_FIX),
+        name_omission("field", [name for name in others if name not in used], remedy=MAPPING_FIX),
         replace(doubt, may_hide_violation=True),
     ]
     return Rows(headers, columns, range(1, len(records) + 1), report)
@@ -102,15 +111,6 @@ def _check_total(fields: Mapping[str, Any], path: str, count: int, report: Repor
         if type(total) is int and total > count:
             problem = f"{path} has {plural(count, 'record')}, but {name} is {total:,}"
             raise HistoryError(problem, file=report.path, fix="export all of them")
-
-
-def _iter_fields(owner: Mapping[str, Any], path: str, prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the fields with their paths. The objects on the way to `path` are replaced by their fields."""
-    for name, value in owner.items():
-        if type(value) is dict and path.startswith(f"{prefix}{name}."):
-            yield from _iter_fields(value, path, f"{prefix}{name}.")
-        else:
-            yield f"{prefix}{name}", value
 
 
 def _may_be_operations(value: Any) -> bool:

@@ -16,6 +16,7 @@ from dscheck.histories.history import History
 from dscheck.histories.locations import find_common_folder, unpack_errors, unpack_lines
 from dscheck.histories.normalize.report import list_omissions
 from dscheck.histories.sources.concatenation import concatenate
+from dscheck.histories.sources.initial_fields import with_initial_fields
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.validation import validate
 
@@ -58,6 +59,7 @@ def _locate_questions(paths: Sequence[Path]) -> Iterator[None]:
 
 def _build_history(rows: Rows, path: Path, format: str, mapping: Mapping[str, str]) -> History:
     history = read_table(Table.from_columns(path, format, rows.headers, rows.columns, rows.lines, mapping))
+    history = with_initial_fields(history, rows.report.documents)
     history.hints.update({"partial": True} if rows.truncated_rows else {})
     truncated = count_omission(rows.truncated_rows, "row", "the last one is incomplete")
     unchosen = [omission for omission in rows.report.left_out if omission.ignored]  # the other tables

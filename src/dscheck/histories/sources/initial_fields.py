@@ -1,0 +1,96 @@
+"""Find initial values among the fields beside the list of operations in a JSON document."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from dscheck.common.account import Guess
+from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import with_account
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.history import OK, READ, History, Suspect
+from dscheck.histories.vocabulary import current_vocabulary
+
+INITIAL: Final = "initial"
+"""As in the header of the native format."""
+_INITIAL_NAME: Final = re.compile(
+    r"(.*\.)?(init(ial.*)?|(init|start|starting|default)[_ -]?(value|state|balance|count)s?)", re.IGNORECASE
+)
+
+
+def with_initial_fields(
+    history: History, documents: Sequence[Mapping[str, Any]], ignored: Collection[str] = ()
+) -> History:
+    """Apply a number called `initial`, and let any other field that may have initial values be a suspect.
+
+    Args:
+        documents: for each file, the fields beside its operations.
+        ignored: the fields that the user declared harmless, besides those of the option `ignore`.
+    """
+    declared = {*ignored, *current_vocabulary().ignored}
+    fields = [field for document in documents for field in _iter_fields(document, declared)]
+    if not fields:
+        return history
+    initial = documents[0].get(INITIAL)
+    if type(initial) is int and fields.count((INITIAL, initial)) == len(documents):
+        history = replace(history, hints={**history.hints, INITIAL: initial})
+        history = with_account(history, guesses=[Guess(INITIAL, json.dumps(initial))])
+        fields = [(name, value) for name, value in fields if name != INITIAL]
+    unwritten = _collect_unwritten(history)
+    suspects = []
+    for name, value in fields:
+        use = (
+            f"give them with {format_option(INITIAL)} if it has any, and use {format_option('ignore', name)}"
+        )
+        keys = frozenset(key for scalar in _iter_scalars(value) for key in unwritten.get(scalar, ()))
+        is_named = _INITIAL_NAME.fullmatch(name) and value not in (None, [], {})
+        if is_named or keys:
+            cause = f"the unused field {shorten_input(name)}, which may have initial values"
+            suspects.append(Suspect(cause, use, None if is_named else keys))
+    return replace(history, suspects=(*history.suspects, *dict.fromkeys(suspects)))
+
+
+def _iter_fields(
+    owner: Mapping[str, Any], ignored: Collection[str], prefix: str = ""
+) -> Iterator[tuple[str, Any]]:
+    """Yield the fields that are not ignored, and those one level below that are named as initial values."""
+    for name, value in owner.items():
+        if prefix + name in ignored or (prefix and not _INITIAL_NAME.fullmatch(name)):
+            continue
+        yield prefix + name, value
+        if type(value) is dict and not prefix:
+            yield from _iter_fields(value, ignored, f"{name}.")
+
+
+def _collect_unwritten(history: History) -> dict[str, set[int]]:
+    """Return the scalars that were read from a key but are in none of its arguments, with those keys."""
+    is_ok = history.outcome == OK
+    read = set(zip(history.key[is_ok].tolist(), history.result[is_ok].tolist(), strict=True))
+    written = set(zip(history.key.tolist(), history.argument.tolist(), strict=True))
+    if micro := history.micro:
+        for pairs, steps in ((read, micro.kind == READ), (written, micro.kind != READ)):
+            pairs.update(zip(micro.key[steps].tolist(), micro.value[steps].tolist(), strict=True))
+
+    def expand(pairs: set[tuple[int, int]]) -> set[tuple[int, str]]:
+        return {(key, scalar) for key, code in pairs for scalar in _iter_scalars(history.values.value(code))}
+
+    unwritten: dict[str, set[int]] = {}
+    if suspected := expand(read - written):
+        for key, scalar in suspected - expand(written):
+            unwritten.setdefault(scalar, set()).add(key)
+    return unwritten
+
+
+def _iter_scalars(value: Any) -> Iterator[str]:
+    """Yield the strings and numbers in a value as text, since a table reads "5" as 5."""
+    pending = [value]
+    while pending:
+        one = pending.pop()
+        if isinstance(one, dict | list | tuple | frozenset):
+            pending += one.values() if isinstance(one, dict) else one
+        elif one is not None and type(one) is not bool:
+            yield str(one)
