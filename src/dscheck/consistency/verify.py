@@ -44,7 +44,9 @@ from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
 from dscheck.histories.size_limits import size_limits
+from dscheck.histories.vocabulary import use_own_functions
 from dscheck.specifications.catalogue import by_name, is_own
+from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
@@ -136,7 +138,10 @@ def run(
     if request.is_partitioned:
         return verify_out_of_core(paths, request, on_read)
     try:
-        with _enforce_limits(clock, request, is_small=all(map(_is_small, paths))):
+        with (
+            _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
+            use_own_functions(_has_undeclared_functions(request.model)),
+        ):
             history = to_history(source, **request.reader_options)
     except (LimitReached, MemoryError) as reached:
         return build_unread(paths, describe_abort(reached), request.consistency)
@@ -195,6 +200,12 @@ def _build_unchecked(
     history: History, request: Request, error: KeyboardInterrupt | MemoryError
 ) -> Verification:
     return build_aborted(history, f"{describe_abort(error)} before anything was checked", request.consistency)
+
+
+def _has_undeclared_functions(model: str | Specification | None) -> bool:
+    if isinstance(model, Specification):
+        return is_own(model) and not declared_functions(model)
+    return ".py" in str(model)
 
 
 def _load_model(history: History, request: Request, clock: Budget) -> tuple[Request, CallForm]:

@@ -77,6 +77,20 @@ class Vocabulary:
 _current: ContextVar[Vocabulary | None] = ContextVar("vocabulary", default=None)
 
 
+has_own_functions: Final = ContextVar("own functions", default=False)
+"""Whether the input is read for a user's specification."""
+
+
+@contextmanager
+def use_own_functions(is_own: bool) -> Iterator[None]:
+    """Set `has_own_functions` for the readers in this block."""
+    token = has_own_functions.set(is_own)
+    try:
+        yield
+    finally:
+        has_own_functions.reset(token)
+
+
 def current_vocabulary() -> Vocabulary:
     return _current.get() or Vocabulary()
 

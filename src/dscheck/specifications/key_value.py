@@ -80,10 +80,13 @@ class KeyValue(Specification):
 
     def validate_call(self, call: Call) -> str | None:
         is_valid = call.function != "append" or isinstance(call.argument, str)
-        return validate_cas(call) if is_valid else describe_bad_argument(call, "a string")
+        if not is_valid:
+            return describe_bad_argument(call, "a string")
+        return None if _has_own_step(self) else validate_cas(call)
 
     def is_pure(self, call: Call) -> bool:
-        return call.function in self.pure or (call.function == "cas" and call.result is False)
+        is_refused_cas = call.function == "cas" and call.result is False and not _has_own_step(self)
+        return call.function in self.pure or is_refused_cas
 
     def is_blind(self, call: Call) -> bool:
         is_plain_delete = call.function == "delete" and not describes_key(call.result)
@@ -91,6 +94,11 @@ class KeyValue(Specification):
 
     def describe(self, state: Any) -> str:
         return "nothing" if state is None else repr(state)
+
+
+def _has_own_step(specification: KeyValue) -> bool:
+    """Whether it is of a subclass, which may have a `cas` with another meaning."""
+    return type(specification).step is not KeyValue.step
 
 
 def describes_key(result: Any) -> bool:

@@ -9,10 +9,13 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.option_names import format_option
+from dscheck.histories.formats.columns.statuses import split_words
 from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.vocabulary import has_own_functions
+from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ArgumentKind, Effect, Function
-from dscheck.specifications.meanings import meanings, possible_meanings
+from dscheck.specifications.meanings import match_functions, meanings, possible_meanings
 
 MARKERS: Final = {
     **dict.fromkeys(("begin", "start", "begin transaction", "start transaction"), "begin"),
@@ -30,6 +33,12 @@ STEPS: Final = {
     "del": "delete",
 } | {kind: kind for kind in MICRO_KINDS}
 """The kind of micro-operation that each name stands for inside a transaction."""
+_ALWAYS_RETURNING: Final = split_words(
+    "read get load dequeue pop peek poll pop_front pop_back receive consume members elements shift "
+    "peek_front peek_back try_lock trylock try_acquire tryacquire acquire lock"
+)
+"""A value column holds the result of these in any data type. Of other functions, such as `take` or `find`,
+it does so only in a built-in type: a user's function of that name may take an argument."""
 
 
 @dataclass(frozen=True)
@@ -47,7 +56,14 @@ class Functions:
         letters = {name: function.name for name, function in declared.items() if len(name) == 1}
         if letters:  # r and w are spelt out, since several data types have them
             names = names.recode(lambda name: letters.get(name, name))
-        return cls(names, meanings(names.distinct))
+        declared = meanings(names.distinct)
+        if has_own_functions.get() or not _fit_one_type(set(names.distinct) - {""}):
+            declared = {
+                name: function
+                for name, function in declared.items()
+                if name in _ALWAYS_RETURNING or not (function.needs_result or function.value_is_result)
+            }
+        return cls(names, declared)
 
     def mark(self, condition: Callable[[Function], bool]) -> Mask:
         """Return a mask of the rows whose function is declared, and meets the condition."""
@@ -73,6 +89,10 @@ class Functions:
 def returns_value(function: Function) -> bool:
     """Return whether a row of this function says nothing but its result."""
     return function.needs_result and function.value_is_result
+
+
+def _fit_one_type(names: set[str]) -> bool:
+    return any(len(match_functions(names, datatype)) == len(names) for datatype in SPECIFICATIONS)
 
 
 def _needs_argument(name: str) -> bool:
