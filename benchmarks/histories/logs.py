@@ -3,7 +3,7 @@
 The targets are at most three times the CPU time of dscheck's format, and 100,000 records a second with a
 mapping. The logs have two irrelevant columns, of which one is unique in each row.
 
-python -m benchmarks.histories.logs [--rows 1_000_000] [--folder DIR] [--case NAME]
+python -m benchmarks.histories.logs [--rows 1_000_000] [--runs 3] [--folder DIR] [--case NAME]
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
 from pathlib import Path
+from statistics import median_low
 from typing import IO, Any
 
 MAPPING = """
@@ -120,6 +121,7 @@ def main() -> None:
     """Run the cases and print a row for each."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, default=1_000_000)
+    parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--folder", type=Path)
     parser.add_argument("--case", action="append", choices=CASES)
     arguments = parser.parse_args()
@@ -131,7 +133,8 @@ def main() -> None:
             make_rows, write = CASES[case]
             with path.open("w", encoding="utf-8", buffering=1 << 20) as file:
                 write(make_rows(arguments.rows), file)
-            seconds, peak = measure(path, "--mapping", mapping) if case == "json-mapping" else measure(path)
+            options = ["--mapping", str(mapping)] if case == "json-mapping" else []
+            seconds, peak = median_low(measure(path, *options) for _ in range(arguments.runs))
             baseline = baseline or seconds
             print(
                 f"{case:12} {path.stat().st_size / 1e6:6,.0f} MB file {seconds:7.2f} s CPU "

@@ -25,6 +25,7 @@ _BOOLEANS: Final = {word: word[0] in "tT" for word in ("true", "True", "TRUE", "
 _TEXT: Final = "text"
 _MAX_FIELDS: Final = 500
 _MAX_DEPTH: Final = 8
+_get_item: Final = dict.__getitem__
 
 
 @dataclass(slots=True)
@@ -49,7 +50,7 @@ class Record(dict[Any, Any]):
     usage: Usage
 
     def __getitem__(self, name: Any) -> Any:
-        value = dict.__getitem__(self, name)
+        value = _get_item(self, name)
         if type(value) in _CONTAINERS:
             self[name] = value = track(value, self.usage.enter(name))
         self.usage.read.add(name)

@@ -203,7 +203,7 @@ def _locate(error: BaseException, record: Any, file: str, line: int) -> HistoryE
 
 def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tuple[History, Lines]:
     """Return the history and, for each item, the line of the operation that it belongs to."""
-    units = dict.fromkeys(("invoked", "returned"), options.time_unit) | {"duration": options.duration_unit}
+    units = {"invoked": options.time_unit, "returned": options.time_unit, "duration": options.duration_unit}
     lines, item_lines, is_timed = run.lines, np.array(run.lines), True
     if run.items.has_events:
         operations, first, last, is_timed = pair_events(run.items.to_objects(), run.lines)

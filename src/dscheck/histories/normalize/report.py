@@ -16,7 +16,6 @@ NO_RECORD: Final = "without a record"
 REPEATED_HEADER: Final = "the header again"
 IGNORED: Final = "matched by --ignore-lines"
 _SKIP_LINES: Final = "skip such lines with --ignore-lines"
-CHOOSE_TABLE: Final = "choose the table with --table"
 
 
 @dataclass(slots=True)

@@ -9,10 +9,11 @@ from pathlib import Path
 from typing import Any, Final
 
 from dscheck.common.account import Guess
+from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.mapping import is_history
-from dscheck.histories.normalize.report import CHOOSE_TABLE, Report
+from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional
 from dscheck.histories.sources.rows import Rows
@@ -79,7 +80,8 @@ def _load_table(
         for column, new_cells in zip(cells, zip(*batch, strict=True), strict=True):
             column += new_cells
     others = [other for other in schemas if other != name]
-    unused = name_omission("table", others, remedy=CHOOSE_TABLE, ignored=bool(table))
+    remedy = f"choose the table with {format_option('table')}"
+    unused = name_omission("table", others, remedy=remedy, ignored=bool(table))
     report = Report(path, guesses=[Guess("table", name, "--table")], left_out=[unused])
     return Rows(list(headers), list(map(Column.of, cells)), range(1, len(cells[0]) + 1), report)
 

@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.parsers import expat
 
 from dscheck.common.account import Guess
+from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.normalize.archives import check_zip, open_zip
-from dscheck.histories.normalize.report import CHOOSE_TABLE, Report
+from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.rows import Row, Rows, collect_rows, is_header
 
 if TYPE_CHECKING:
@@ -50,7 +51,8 @@ def load_sheet(path: Path, mapping: Mapping[str, str], table: str | None) -> Row
         name = _choose_sheet(values, names, mapping, table)
         report.guesses.append(Guess("table", name, "--table"))
         others = [other for other in names if other != name]
-        report.left_out.append(name_omission("sheet", others, remedy=CHOOSE_TABLE, ignored=bool(table)))
+        remedy = f"choose the table with {format_option('table')}"
+        report.left_out.append(name_omission("sheet", others, remedy=remedy, ignored=bool(table)))
         rows = _iter_rows(values[name])
         start = list(islice(rows, _MAX_TITLE_ROWS))
         fallback = next((index for index, (_, cells) in enumerate(start) if sum(map(bool, cells)) > 1), None)
