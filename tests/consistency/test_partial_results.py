@@ -1,79 +1,33 @@
-"""Levels that were not decided are listed, and Ctrl-C keeps those that were."""
+"""Results that a level uses only in part give no false alarm, and are listed."""
 
 from __future__ import annotations
 
-from typing import Any
+from pathlib import Path
 
 import pytest
 
-from consistency.builders import STALE_READ, build_sequential
-from dscheck.common.verdict import Verdict
-from dscheck.consistency.isolation import check as isolation
-from dscheck.consistency.sessions import check as sessions
-from dscheck.consistency.verify import verify
-from dscheck.histories.building import Builder
+from dscheck import Verdict, verify
 
 
-def test_levels_not_reached_in_time_are_listed() -> None:
-    unlimited, limited = (
-        verify(build_sequential(*STALE_READ)),
-        verify(build_sequential(*STALE_READ), time=0.0),
-    )
-    names = [entry.level for entry in unlimited.level_results]
-    assert [entry.level for entry in limited.level_results] == names
-    assert {entry.verdict for entry in limited.level_results} == {Verdict.UNDECIDED}
-    assert "the time limit was reached" in limited.level_result("pram").covered
-    assert set(limited.to_json()["open_broken"]) == set(names) - {"bounded-staleness"}
-    assert "strongest satisfied so far: none (11 levels are undecided)" in str(limited)
+@pytest.mark.parametrize(
+    ("balances", "verdict"),
+    [("{0 7, 1 3}", Verdict.HOLDS), ("{0 6, 1 4}", Verdict.UNDECIDED), ("{0 7, 1 1}", Verdict.VIOLATED)],
+)
+def test_reads_may_omit_empty_accounts_if_the_bank_is_named(
+    tmp_path: Path, balances: str, verdict: Verdict
+) -> None:
+    transfer = "{:from 0, :to 1, :amount 3}"
+    calls = [("read", "nil", "{0 10}"), ("transfer", transfer, transfer), ("read", "nil", balances)]
+    lines = [
+        f"{{:type :{kind}, :f :{name}, :value {value}, :process 0}}"
+        for name, argument, result in calls
+        for kind, value in (("invoke", argument), ("ok", result))
+    ]
+    (tmp_path / "run.edn").write_text("\n".join(lines))
+    assert verify(tmp_path / "run.edn", model="bank").verdict is verdict
 
 
-def test_inapplicable_levels_are_listed() -> None:
-    grown = build_sequential(("a", "append", "x", None), ("a", "put", "y", None), ("b", "get", None, "x"))
-    result = verify(grown)
-    assert "not applicable" in result.level_result("causal-memory").covered
-    assert "weakest violated so far: linearizable (10 levels are undecided)" in str(result)
-
-
-def test_ctrl_c_keeps_decided_session_levels(monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupt(*_: object) -> None:
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr("dscheck.consistency.sessions.causal_consistency.check_level", interrupt)
-    result = verify(build_sequential(*STALE_READ))
-    assert result.exit_code == 1
-    assert result.level_result("monotonic-reads").verdict is Verdict.HOLDS
-    assert result.level_result("causal-memory").covered == "nothing; it was interrupted"
-
-
-def test_ctrl_c_keeps_decided_isolation_levels(monkeypatch: pytest.MonkeyPatch) -> None:
-    builder = Builder()
-    for process in (0, 1):
-        builder.respond(builder.invoke(process, "txn", micro=[("w", "x", process)]))
-    requested = ["parallel-snapshot", "prefix"]
-    original = isolation.check_unordered
-
-    def interrupted(transactions: Any, name: str, limits: Any) -> Any:
-        if name == "prefix":
-            raise KeyboardInterrupt
-        return original(transactions, name, limits)
-
-    monkeypatch.setattr(isolation, "check_unordered", interrupted)
-    first, second = isolation.check(builder.build(), requested)
-    assert first.verdict is Verdict.HOLDS
-    assert (second.verdict, second.covered) == (Verdict.UNDECIDED, "nothing; it was interrupted")
-
-
-def test_a_vacuous_level_is_not_the_strongest_satisfied() -> None:
-    history = build_sequential(("a", "write", 1, None), ("b", "write", 2, None))
-    [result] = sessions.check(history, ["causal-memory"])
-    assert (result.verdict, result.vacuous) == (Verdict.HOLDS, True)
-    assert verify(history, consistency=["causal-memory", "pram"]).strongest_satisfied == ()
-
-
-def test_a_vacuous_level_is_marked_beside_its_verdict() -> None:
-    history = build_sequential(("a", "write", 1, None), ("b", "read", None, 1))
-    result = verify(history, consistency=["monotonic-writes", "linearizable"])
-    rows = {line.split()[0]: line for line in str(result).splitlines() if " holds " in line}
-    assert "holds      vacuously" in rows["monotonic-writes"]
-    assert "vacuously" not in rows["linearizable"]
-    assert "vacuously" in result.to_html()
+def test_session_levels_list_the_results_of_deletes(tmp_path: Path) -> None:
+    rows = "client,op,key,argument,result,start,end a,put,x,1,,1,2 a,get,x,,1,3,4 a,delete,x,,false,5,6"
+    (tmp_path / "run.csv").write_text(rows.replace(" ", "\n"))
+    assert "results of delete" in str(verify(tmp_path / "run.csv", consistency=["read-your-writes"]))

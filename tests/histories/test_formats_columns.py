@@ -148,7 +148,7 @@ def test_without_times_only_the_order_within_processes_is_known(tmp_path: Path) 
             None,
             "'function' and 'op' may both be the function; choose one",
         ),
-        ("process,process,op\n1,1,read\n", None, "'process' and 'process' may both be .*; rename one"),
+        ("process,process,op\n1,1,read\n", None, "'process' and 'process' may both be .*NAME#POSITION"),
         ("type,event,process\ninvoke,read,0\n", None, "'type' and 'event' may both be the function"),
         ("process,op\n,read\n", 2, "the row has no process"),
         ("process,txn,op,key\n0,,r,2\n", 2, "the row has no transaction"),

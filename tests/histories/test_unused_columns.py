@@ -391,3 +391,85 @@ def test_words_for_success_and_failure_that_a_mapping_does_not_read_explain_a_vi
 def test_decimals_that_never_repeat_are_no_namespace(tmp_path: Path) -> None:
     rows = "client,op,key,value,table a,put,x,1,3.61 b,get,x,1,0.42 a,put,x,2,1.07 b,get,x,2,2.95"
     assert verify_rows(tmp_path, rows).verdict is HOLDS
+
+
+def test_a_checksum_is_no_version(tmp_path: Path) -> None:
+    rows = "a,put,x,p,9f a,get,x,p,9f a,put,x,q,c3 b,get,x,q,c3 a,put,x,r,e1 b,get,x,r,"
+    assert verify_rows(tmp_path, f"client,op,key,value,checksum {rows}e1").verdict is HOLDS
+    assert verify_rows(tmp_path, f"client,op,key,value,checksum {rows}c3").verdict is UNDECIDED
+    assert verify_rows(tmp_path, f"client,op,key,value,c7 {rows}e1").verdict is UNDECIDED
+    assert verify_rows(tmp_path, f"client,op,key,value,c7 {rows}e1 a,put,x,p,9f").verdict is HOLDS
+
+
+@pytest.mark.parametrize("column", ["fsync_us,412,388,", "sql,INSERT,INSERT,SELECT"])
+def test_a_measurement_or_a_statement_keeps_both_verdicts(tmp_path: Path, column: str) -> None:
+    rows = "client,op,key,value,{} a,put,x,1,{} b,put,x,2,{} a,get,x,VALUE,{}".format(*column.split(","))
+    assert verify_rows(tmp_path, rows.replace("VALUE", "2")).verdict is HOLDS
+    assert verify_rows(tmp_path, rows.replace("VALUE", "1")).verdict is VIOLATED
+
+
+def test_options_of_writes_are_a_doubt_although_reads_have_their_own(tmp_path: Path) -> None:
+    result = verify_rows(tmp_path, "client,op,key,value,c7 a,put,x,1,- b,put,x,2,NX a,get,x,2,ro")
+    assert result.verdict is UNDECIDED
+
+
+def test_a_default_explains_a_value_that_was_never_written_but_no_lost_write(tmp_path: Path) -> None:
+    rows = "client,op,key,value,c7 a,get,x,0,0 a,put,x,2, b,get,x,{},0"
+    assert "if it finds nothing" in explain(verify_rows(tmp_path, rows.format(2)))
+    assert verify_rows(tmp_path, rows.format(0)).verdict is VIOLATED
+
+
+@mapping(time_unit="ms")
+def convert_row(row: dict[str, str]) -> Op:
+    return Op(
+        row["op"],
+        value=row.get("value"),
+        key=row.get("key"),
+        process=row["client"],
+        transaction=row.get("txn"),
+        invoked=row["start_ms"],
+        returned=row["end_ms"],
+    )
+
+
+@pytest.mark.parametrize(
+    ("rows", "verdict"),
+    [
+        ("b,put,x,2,412 a,get,x,2,200", UNDECIDED),
+        ("b,put,x,2,412 a,get,x,1,200", UNDECIDED),
+        ("b,get,x,,503 a,get,x,1,200", UNDECIDED),
+        ("b,get,y,,404 a,get,x,1,200", HOLDS),
+        ("b,get,x,,404 a,get,x,1,200", VIOLATED),
+        ("b,get,y,,503 a,put,x,2,201 a,put,x,3,201 a,get,x,1,200", VIOLATED),
+    ],
+)
+def test_http_codes_that_a_mapping_does_not_read(tmp_path: Path, rows: str, verdict: Verdict) -> None:
+    rows = f"client,op,key,value,c7 a,put,x,1,201 {rows}"
+    assert verify_rows(tmp_path, rows, mapping=convert_row).verdict is verdict
+
+
+@pytest.mark.parametrize("options", [{}, {"mapping": convert_row}], ids=["table", "mapping"])
+class TestTransactions:
+    @pytest.mark.parametrize(("value", "verdict"), [(1, UNDECIDED), (2, UNDECIDED), (3, VIOLATED)])
+    def test_an_unused_sqlstate(self, tmp_path: Path, options: Any, value: int, verdict: Verdict) -> None:
+        rows = "a,1,w,x,1,00000 a,1,commit,,,00000 a,2,w,x,2,00000 a,2,commit,,,40001"
+        rows = f"client,txn,op,key,value,c7 {rows} b,3,r,x,{value},00000 b,3,commit,,,00000"
+        assert verify_rows(tmp_path, rows, **options).verdict is verdict
+
+    @pytest.mark.parametrize(("value", "verdict"), [(2, UNDECIDED), (1, VIOLATED)])
+    def test_a_table_beside_the_key(self, tmp_path: Path, options: Any, value: int, verdict: Verdict) -> None:
+        rows = "a,1,begin,,, a,1,w,7,1,users a,1,w,7,2,orders a,1,commit,,, b,2,begin,,, b,2,r,7,1,users"
+        rows = f"client,txn,op,key,value,c7 {rows} b,2,r,7,{value},orders b,2,commit,,,"
+        assert verify_rows(tmp_path, rows, **options).verdict is verdict
+
+
+def test_one_error_among_thousands_of_ids_is_seen(tmp_path: Path) -> None:
+    writes = " ".join(f"a,put,x,{number},r{number}" for number in range(2_500))
+    rows = f"client,op,key,value,request_id {writes} a,put,x,-1,refused a,get,x,2499,r0"
+    assert verify_rows(tmp_path, rows).verdict is UNDECIDED
+
+
+def test_the_advice_for_missing_results_names_their_column(tmp_path: Path) -> None:
+    rows = "client,op,key,argument,c7 a,put,x,1, a,put,x,2, b,get,x,,1"
+    options = parse_options(explain(verify_rows(tmp_path, rows)))
+    assert verify_rows(tmp_path, rows, **options).verdict is VIOLATED

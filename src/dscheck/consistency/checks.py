@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import numpy as np
@@ -19,6 +20,7 @@ from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
 from dscheck.consistency.implications import Implications, propagate_verdicts
 from dscheck.consistency.interpretation import final_reads
+from dscheck.consistency.interpretation.delete_results import report_unused_results
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.isolation import check as isolation
@@ -232,8 +234,8 @@ class HistoryChecks:
     def _run_checker(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
         match family:
             case Family.OBJECTS:
-                state = replace(self._state, history=history)
-                return linearizability.check_interpreted(state, names[0], self.limits)
+                check = partial(self._check_object, names[0])
+                return bank.check_as_object(history, check) if self.datatype == "bank" else check(history)
             case Family.TRANSACTIONS:  # the checker of a bank interprets it in several ways
                 return isolation.check(
                     self._state.recorded if history.micro is None else history, names, self.limits
@@ -245,6 +247,9 @@ class HistoryChecks:
             case Family.REPLICATION:
                 return replication.check(history, self.datatype, names)
 
+    def _check_object(self, level: str, history: History) -> list[LevelResult]:
+        return linearizability.check_interpreted(replace(self._state, history=history), level, self.limits)
+
     def _check_sessions(self, history: History, names: Sequence[str]) -> list[LevelResult]:
         if self.datatype == "counter" and not history.calls(*READS).all():
             raise DscheckError(
@@ -254,8 +259,9 @@ class HistoryChecks:
         if self.datatype == "set":
             results = sets.check(history, names, IMPLICATIONS, self.limits)
         else:
+            account = history.account + report_unused_results(history)
             results = [
-                add_initial_value_advice(history, self.datatype, replace(result, account=history.account))
+                add_initial_value_advice(history, self.datatype, replace(result, account=account))
                 for result in sessions.check(history, names, self.limits)
             ]
         warnings = self._state.warnings

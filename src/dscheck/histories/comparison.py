@@ -144,7 +144,7 @@ class _AlignedHistories:
                 yield f"the {name}s"
         for columns, description in (
             (("invoke_time", "return_time"), "the times"),
-            (("begin_stamp", "commit_stamp", "file"), "the database's timestamps"),
+            (("begin_stamp", "commit_stamp"), "the database's timestamps"),
         ):
             if not all(self._has_same_numbers(name) for name in columns):
                 yield description

@@ -123,20 +123,9 @@ class Suspect:
     reading: Callable[[], History] | None = None
     """Builds the history as it would be with the suspected meaning, from the same `values`.
 
-    If it is given, a violation stands only if that history has one too. `keys` then count only once the
-    history is saved or merged, which drops the reading.
+    If it is given, a violation stands only if that history has one too. `keys` then count only where the
+    reading cannot be kept: see `stored_readings`.
     """
-
-    def export(self, values: Values) -> tuple[str, str, tuple[Any, ...] | None]:
-        """Return it with its keys decoded, for a file or another history. A reading is dropped."""
-        keys = None if self.keys is None else tuple(map(values.value, sorted(self.keys)))
-        return self.cause, self.remedy, keys
-
-    @classmethod
-    def restore(cls, exported: tuple[str, str, tuple[Any, ...] | None], values: Values) -> Suspect:
-        """Invert `export`."""
-        cause, remedy, keys = exported
-        return cls(cause, remedy, None if keys is None else frozenset(map(values.code, keys)))
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,15 @@ import numpy.typing as npt
 from dscheck.common.account import Account
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History, Suspect
+from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
 from dscheck.histories.locations import get_line_offset, unpack_lines
+from dscheck.histories.stored_readings import (
+    StoredReadings,
+    export_readings,
+    export_suspects,
+    restore_suspects,
+    with_stored_readings,
+)
 from dscheck.histories.watched_calls import iter_watched, with_watched
 
 _SEPARATE_CLOCKS_WARNING: Final = (
@@ -56,10 +63,23 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     )
     account = sum((history.account for history in histories), Account())
     ordered = tuple(sorted(events, key=lambda event: event.begin))
-    exported = (suspect.export(history.values) for history in histories for suspect in history.suspects)
-    suspects = tuple(Suspect.restore(one, merged.values) for one in exported)
-    merged = replace(merged, events=ordered, hints=hints, account=account, suspects=suspects)
-    return unpack_lines(merged, paths)
+    merged = replace(merged, events=ordered, hints=hints, account=account)
+    return unpack_lines(_copy_readings(merged, histories), paths)
+
+
+def _copy_readings(merged: History, histories: Sequence[History]) -> History:
+    """Give the merged history, whose lines are packed, the suspects and the other readings of its parts."""
+    parts = [
+        (one, get_line_offset(number) + one.line.astype(np.int64)) for number, one in enumerate(histories)
+    ]
+    suspects = [suspect for part in parts for suspect in export_suspects(*part)]
+    merged = replace(merged, suspects=restore_suspects(suspects, merged))
+    stored = [readings for part in parts if (readings := export_readings(*part))]
+    alike = {(readings.doubts, len(readings.histories)) for readings in stored}
+    if len(alike) != 1 or len(stored) < sum(one.other_readings is not None for one in histories):
+        return merged
+    joined = (sum(changes, ()) for changes in zip(*(one.histories for one in stored), strict=True))
+    return with_stored_readings(merged, StoredReadings(stored[0].doubts, tuple(joined)))
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:

@@ -25,10 +25,11 @@ from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
 from dscheck.histories.files import CHUNK_BYTES
 from dscheck.histories.formats.draining import expand_drains
 from dscheck.histories.function_table import FUNCTION_TABLE
-from dscheck.histories.history import History, Suspect
+from dscheck.histories.history import History
 from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
 from dscheck.histories.size_limits import size_limits
+from dscheck.histories.stored_readings import StoredSuspect, export_suspects, restore_suspects
 from dscheck.histories.vocabulary import use_vocabulary
 from dscheck.histories.watched_calls import CallScanner, WatchedCall
 
@@ -48,8 +49,7 @@ class PartitionMetadata:
     tables: bytes
     """The engine's serialised function names and fault records."""
     final_lines: npt.NDArray[np.int64]
-    suspects: Sequence[Any]
-    """As `Suspect.export` returns them."""
+    suspects: Sequence[StoredSuspect]
 
     def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.int64]]:
         """Decode a partition.
@@ -60,15 +60,14 @@ class PartitionMetadata:
         """
         columns = restore_records(self.tables, records, FUNCTION_TABLE, **self.conventions)
         history = build_history(columns, path=Path(self.name), format=self.format, hints=dict(self.hints))
-        suspects = tuple(Suspect.restore(one, history.values) for one in self.suspects)
-        history = replace(history, final=mark_lines(history.line, self.final_lines), suspects=suspects)
+        history = replace(history, final=mark_lines(history.line, self.final_lines))
         notes = extract_notes(columns, history.values)
         back_to_back = history.line[np.frombuffer(columns["back_to_back"], np.bool_)]  # drains add rows
         if self.conventions["jepsen"]:
             history = expand_drains(replace(history, events=pair_nemesis_faults(notes)))
         else:
             history = replace(history, events=pair_marked_faults(notes))
-        return history, back_to_back
+        return replace(history, suspects=restore_suspects(self.suspects, history)), back_to_back
 
 
 class Partition(NamedTuple):
@@ -140,7 +139,7 @@ class PartitionedHistory:
             self._conventions,
             self._tables,
             self._final_lines,
-            [suspect.export(sample.values) for suspect in sample.suspects],
+            export_suspects(sample),
         )
         self.too_large: list[int] = []
         """One input line for each key that `partitions` dropped, wholly or from some point on, as too large.

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, Final
 
@@ -21,6 +23,8 @@ _FORMAT_BY_SUFFIX: Final = {
     ".jsonl": "jsonl",
     ".edn": "jepsen-edn",
 }
+_READING_OPTION: Final = re.compile(r"--(ignore|columns) |\b(ignore|columns)=")
+_CONVERT_AGAIN: Final = "convert the original file again, and "
 
 
 def write(
@@ -49,6 +53,7 @@ def write(
     module = format_module(name)
     if history.watched is not None and name != "jsonl":
         history = _without_watched_details(history)
+    history = _with_advice_to_convert_again(history)
     try:
         with atomic_write(path) as temp:
             with _open_output(temp, binary=getattr(module, "BINARY", False)) as file:
@@ -56,6 +61,7 @@ def write(
             reread = module.read(temp)
             doubts = (doubt for doubt in history.account.doubts if doubt not in reread.account.doubts)
             lost = [*list_losses(history, reread), *(f"the caveat that {doubt.reason}" for doubt in doubts)]
+            lost += _list_lost_suspects(history, reread)
             if lost and not lossy:
                 problem = f"{name} would lose {', '.join(lost)}"
                 raise HistoryError(problem, fix="allow it with {lossy=True}, or choose another format")
@@ -64,6 +70,30 @@ def write(
     except OSError as error:
         raise HistoryError(f"cannot be written: {error.strerror or error}", file=path) from error
     return lost
+
+
+def _with_advice_to_convert_again(history: History) -> History:
+    """Reword the remedies that need the columns of the original file."""
+
+    def reword(remedy: str) -> str:
+        is_reworded = remedy.startswith(_CONVERT_AGAIN) or not _READING_OPTION.search(remedy)
+        return remedy if is_reworded else f"{_CONVERT_AGAIN}{remedy}"
+
+    left_out = (
+        replace(one, remedy=reword(one.remedy)) if one.may_hide_violation else one
+        for one in history.account.left_out
+    )
+    return replace(
+        history,
+        account=replace(history.account, left_out=tuple(left_out)),
+        suspects=tuple(replace(one, remedy=reword(one.remedy)) for one in history.suspects),
+    )
+
+
+def _list_lost_suspects(history: History, reread: History) -> list[str]:
+    kept = {(one.cause, one.reading is None) for one in reread.suspects}
+    causes = (one.cause for one in history.suspects if (one.cause, one.reading is None) not in kept)
+    return [f"the means to rule out {cause}" for cause in dict.fromkeys(causes)]
 
 
 def _without_watched_details(history: History) -> History:

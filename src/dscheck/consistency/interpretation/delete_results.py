@@ -79,3 +79,12 @@ def drop_uncertain_deletes(
     account = history.account + Account(left_out=(doubt,))
     lenient = replace(history, result=np.where(rows, NIL, history.result), account=account)
     return lenient, ("the results of delete are read as mere acknowledgements",)
+
+
+def report_unused_results(history: History) -> Account:
+    """Return the account of a checker for which a delete is only a write."""
+    count = int((history.calls("delete") & (history.outcome == OK) & (history.result != NIL)).sum())
+    omission = Omission(
+        "results of delete", count, "session and causal levels count a delete only as a write"
+    )
+    return Account(left_out=(omission,) if count else ())

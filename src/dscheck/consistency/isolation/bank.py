@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from typing import Any, Final
@@ -21,7 +21,13 @@ from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.isolation.levels import LEVELS
-from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, append_doubts
+from dscheck.consistency.level_result import (
+    Anomaly,
+    LevelResult,
+    Witness,
+    append_doubts,
+    undecided_if_violated,
+)
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import FAIL, OK, History
@@ -36,6 +42,7 @@ _BASES_WITH_CONSTANT_TOTAL: Final = (
     "parallel-snapshot",
 )
 _ALGORITHM: Final = "totals of all reads (Jepsen's bank workload)"
+_OMITTED_ACCOUNT: Final = "an account that a read omits may be empty, or may not exist"
 _Balances = dict[int, Mapping[Any, Any]]
 """The balances of each read, by row."""
 
@@ -85,7 +92,7 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     isolation_levels = [name for name in LEVELS if levels is None or name in levels]
     doubts = doubts_about_totals if balances else ()  # without reads, there is no total to doubt
     if filled:
-        doubts += ("an account that a read omits may be empty, or may not exist",)
+        doubts += (_OMITTED_ACCOUNT,)
     level_results = (
         _check_isolation_levels(history, isolation_levels, violations["constant-total"], doubts, limits)
         if isolation_levels
@@ -95,6 +102,18 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     return [
         replace(result, account=result.account + account) for result in (*invariant_results, *level_results)
     ]
+
+
+def check_as_object(history: History, check: Callable[[History], list[LevelResult]]) -> list[LevelResult]:
+    """Run the checker of a level of objects. Accounts that reads omit count as they do in `check_levels`."""
+    balances = _collect_balances(history)
+    if not (filled := _fill_omitted_accounts(history, balances)):
+        return check(history)
+    history = _replace_results(history, filled)
+    results = check(history)
+    if _list_nil_reads(history, balances) or _find_wrong_total(history, balances | filled):
+        return results
+    return [undecided_if_violated(result, _OMITTED_ACCOUNT) for result in results]
 
 
 def _report_unused_reads(history: History, used: Sequence[int]) -> Account:

@@ -82,6 +82,8 @@ class PartitionPlan:
     def restore(self, partition: Partition) -> tuple[History, npt.NDArray[np.int64]]:
         """Return a partition as it was recorded, and the lines of its back-to-back invocations."""
         history, back_to_back = self.metadata.restore(partition.records)
+        if partition.continues:  # under another reading, the key could not have been cut here
+            history = replace(history, suspects=tuple(replace(one, reading=None) for one in history.suspects))
         return with_watched(history, partition.watched), back_to_back
 
     def list_cut_functions(self) -> tuple[list[int], list[int]]:

@@ -28,6 +28,7 @@ from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
 from dscheck.histories.formats.native_header import (
     list_header_warnings,
     parse_stored_account,
+    parse_stored_readings,
     parse_stored_suspects,
     read_header,
 )
@@ -36,6 +37,7 @@ from dscheck.histories.history import History
 from dscheck.histories.lazy_values import BOOL, BYTES
 from dscheck.histories.merging import merge_histories
 from dscheck.histories.not_found import combine_with_readings
+from dscheck.histories.stored_readings import restore_suspects, with_stored_readings
 from dscheck.histories.values import ATOM, COMPOUND, NIL
 from dscheck.histories.watched_calls import FIELD, CallScanner, with_watched
 
@@ -104,7 +106,8 @@ def read(
     hints: dict[str, Any] = {name: from_json(fields[name]) for name in HINTS if name in fields}
     hints |= from_json(fields.get("hints", {}))
     hints.pop("account", None)
-    suspects = parse_stored_suspects(hints.pop("suspects", ()), values, path)
+    suspects = parse_stored_suspects(hints.pop("suspects", ()), path)
+    readings = parse_stored_readings(hints.pop("readings", None), path)
     if columns["is_set"]:
         hints.setdefault("datatype", "set")
     warnings = list_header_warnings(fields)
@@ -119,9 +122,8 @@ def read(
         values=values,
         ordered_in_time=fields.get("ordered_in_time", True),
     )
-    history = replace(
-        history, account=parse_stored_account(fields, path) + history.account, suspects=suspects
-    )
+    history = replace(history, account=parse_stored_account(fields, path) + history.account)
+    history = replace(with_stored_readings(history, readings), suspects=restore_suspects(suspects, history))
     history = with_watched(history, scanner.select(history.line) if scanner else {})
     is_cut = truncated and not ends_early and columns["ends_in_line"]
     cut = count_omission(int(is_cut), "line", "the last one is incomplete: the recorder was killed")

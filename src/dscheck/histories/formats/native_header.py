@@ -15,8 +15,7 @@ from dscheck.histories.files import read_chunks
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native_writing import VERSION
-from dscheck.histories.history import Suspect
-from dscheck.histories.values import Values
+from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredReadings, StoredSuspect
 
 DATATYPES: Final = (
     *("register", "cas-register", "multi-register", "rw-register", "kv", "key-value", "counter", "bank"),
@@ -41,7 +40,7 @@ _FIELDS: Final[dict[str, type]] = {
 }
 _HINTS: Final = (
     *("datatype", "initial", "order", "capacity", "rate"),
-    *("total", "negative_balances", "partial", "notes", "account", "suspects"),
+    *("total", "negative_balances", "partial", "notes", "account", "suspects", "readings"),
 )
 """The known keys of `hints`. `order` applies to priority queues, `capacity` and `rate` to rate limiters."""
 _MAX_HEADER_BYTES: Final = 1 << 24
@@ -76,17 +75,46 @@ def parse_stored_account(fields: dict[str, Any], path: Path) -> Account:
         raise HistoryError(str(error), file=path, line=1, fix="remove it from the hints") from error
 
 
-def parse_stored_suspects(stored: Any, values: Values, path: Path) -> tuple[Suspect, ...]:
+def parse_stored_suspects(stored: Any, path: Path) -> list[StoredSuspect]:
     """Return the suspects in this decoded hint. Raises HistoryError if it is malformed."""
     suspects = []
     for entry in stored if isinstance(stored, tuple) else [stored]:
         match entry:
-            case (str(cause), str(remedy), tuple() | None as keys):
-                suspects.append(Suspect.restore((cause, remedy, keys), values))
+            case (str(cause), str(remedy), tuple() | None as keys) | (
+                str(cause),
+                str(remedy),
+                tuple() | None as keys,
+                None,
+            ):
+                suspects.append(StoredSuspect(cause, remedy, keys))
+            case (str(cause), str(remedy), tuple() | None as keys, tuple(changes)) if all(
+                map(_is_change, changes)
+            ):
+                suspects.append(StoredSuspect(cause, remedy, keys, tuple(map(Change._make, changes))))
             case _:
-                problem = "the hint suspects must be a list of [cause, remedy, keys]"
+                problem = "the hint suspects must be a list of [cause, remedy, keys, changes]"
                 raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
-    return tuple(suspects)
+    return suspects
+
+
+def parse_stored_readings(stored: Any, path: Path) -> StoredReadings | None:
+    """Return the readings in this decoded hint. Raises HistoryError if it is malformed."""
+    match stored:
+        case None:
+            return None
+        case (tuple(doubts), tuple(lists)) if all(
+            isinstance(changes, tuple) and all(map(_is_change, changes)) for changes in lists
+        ):
+            return StoredReadings(doubts, tuple(tuple(map(Change._make, changes)) for changes in lists))
+    problem = "the hint readings must be [doubts, lists of changes]"
+    raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
+
+
+def _is_change(entry: Any) -> bool:
+    match entry:
+        case (field, _, tuple(lines)) if all(isinstance(line, int) for line in lines):
+            return field in ("outcome", *VALUE_FIELDS) or (isinstance(field, int) and 0 <= field < 2**31)
+    return False
 
 
 def list_header_warnings(fields: dict[str, Any]) -> list[str]:

@@ -15,12 +15,14 @@ from dscheck.histories.formats.encoding import format_json, to_json
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
 from dscheck.histories.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.not_found import ERROR, RAISED, find_not_found_rows, without_not_found
+from dscheck.histories.stored_readings import Lines, export_readings, export_suspects
 from dscheck.histories.values import NIL
 from dscheck.histories.watched_calls import FIELD
 
 VERSION: Final = HISTORY.version
 HINTS: Final = ("datatype", "initial", "incomplete")
 """The hints that are top-level header fields, rather than entries of `hints`."""
+_FIRST_LINE: Final = 2
 _TRANSIENT_HINT: Final = "warnings"
 """Not written, because it describes how the original file was read."""
 
@@ -43,12 +45,24 @@ def _build_header(history: History) -> dict[str, Any]:
     if account.doubts or account.allow_vacuous:  # a conversion must not change the verdict
         others["account"] = replace(account, guesses=()).to_json()
     if history.suspects:
-        others["suspects"] = [suspect.export(history.values) for suspect in history.suspects]
+        others["suspects"] = export_suspects(history, _number_lines(history))
+    if "account" in others and (readings := export_readings(history, _number_lines(history))):
+        others["readings"] = readings
     if others:
         header["hints"] = others
     if history.watched is not None:
         header[FIELD] = 1
     return header
+
+
+def _number_lines(history: History) -> Lines:
+    """Return the line on which each operation will be invoked."""
+    lines = np.arange(len(history), dtype=np.int64)
+    if not _is_ordered_by_times(history):
+        for index, (phase, row, _) in enumerate(iter_log_entries(history)):
+            if phase == INVOKE:
+                lines[row] = index
+    return lines + _FIRST_LINE
 
 
 def _is_ordered_by_times(history: History) -> bool:

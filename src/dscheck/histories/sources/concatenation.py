@@ -78,7 +78,8 @@ def _flatten(part: Rows, mapping: Mapping[str, str]) -> Rows:
     flattened = list(flatten_columns(part.headers, part.columns, mapping.values()))
     headers = [header.strip() for header, _ in flattened]
     if repeated := [header for header, count in Counter(headers).items() if count > 1 and header]:
-        raise HistoryError(f"two columns are called {repeated[0]!r}", file=part.report.path, fix="rename one")
+        fix = "read the files with a mapping, in which all but the last are called NAME#POSITION"
+        raise HistoryError(f"two columns are called {repeated[0]!r}", file=part.report.path, fix=fix)
     return replace(part, headers=headers, columns=[column for _, column in flattened])
 
 

@@ -22,10 +22,11 @@ from dscheck.histories.accounting import name_omission, with_account
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import History, OtherReadings, Suspect
 from dscheck.histories.sources.column import Column
-from dscheck.histories.unused_columns import clocks, flags, parameters, versions
+from dscheck.histories.unused_columns import clocks, codes, flags, parameters, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
 from dscheck.histories.unused_columns.sample import MIN_EPOCH, Sample, Sampler
+from dscheck.histories.unused_columns.steps import Rows, StepSampler
 from dscheck.histories.unused_columns.ties import Tie
 from dscheck.histories.vocabulary import current_vocabulary
 
@@ -34,6 +35,7 @@ _DETECTORS: Final = (
     clocks.find_other_order,
     parameters.find_result,
     flags.find_outcome,
+    codes.find_status_codes,
     flags.find_errors,
     flags.find_misses,
     flags.find_hits,
@@ -44,11 +46,18 @@ _DETECTORS: Final = (
     versions.find_repeated_values,
     flags.find_unread_writes,
     parameters.find_variation,
+    parameters.find_write_options,
+    parameters.find_default,
     parameters.find_amount,
     versions.find_key_part,
 )
 """Each yields the ties of one kind. The first tie of a column describes it."""
-_DETECTORS_OF_DERIVED: Final = (clocks.find_time, parameters.find_result, parameters.find_options_in_text)
+_DETECTORS_OF_DERIVED: Final = (
+    clocks.find_time,
+    parameters.find_result,
+    parameters.find_options_in_text,
+    parameters.find_default,
+)
 """Those that apply even if the column follows from the operations or their order."""
 
 
@@ -99,27 +108,32 @@ def _find_all_ties(
     lines: Sequence[int] | npt.NDArray[np.int64] | None,
     settled: Collection[str],
 ) -> dict[str, list[Tie]]:
-    sampler, alignments = Sampler(history), _align(history, lines)
+    order, first, last = _locate_rows(history, lines)
+    most = int((last - first).max()) + 1
+    alignments = [order[rows] for rows in (first, last, (first + last) // 2)[:most]]
+    sampler = Sampler(history)
+    steps = None if history.micro is None else StepSampler(history, order, first, last)
     ties = {}
     for header, cells in columns.items():
         column = Column.of(cells)
         samples = (sampler.take(column, column.codes[rows]) for rows in alignments)
-        ties[header] = [
-            tie for sample in samples for tie in _find_ties(header, sample) if tie.role not in settled
-        ]
+        found = [tie for sample in samples for tie in _find_ties(header, sample)]
+        found += steps.find_key_part(header, column) if steps else ()
+        ties[header] = [tie for tie in found if tie.role not in settled]
     return ties
 
 
-def _align(history: History, lines: Sequence[int] | npt.NDArray[np.int64] | None) -> list[Any]:
-    """Return each operation's input row or, if some have several, the first, last and middle ones."""
+def _locate_rows(
+    history: History, lines: Sequence[int] | npt.NDArray[np.int64] | None
+) -> tuple[Rows, Rows, Rows]:
+    """Return the input rows sorted by operation, and each operation's first and last index in them."""
     if lines is None:
-        return [slice(None)]
+        rows = np.arange(len(history))
+        return rows, rows, rows
     numbers = np.asarray(lines, np.int64)
     order = np.argsort(numbers, kind="stable")
     first = np.searchsorted(numbers[order], history.line).clip(max=len(order) - 1)
-    last = np.maximum(np.searchsorted(numbers[order], history.line, "right") - 1, first)
-    most = int((last - first).max()) + 1
-    return [order[rows] for rows in (first, last, (first + last) // 2)[:most]]
+    return order, first, np.maximum(np.searchsorted(numbers[order], history.line, "right") - 1, first)
 
 
 def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
@@ -162,8 +176,7 @@ def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iter
         keys = frozenset(history.key[tie.affected].tolist()) if history.micro is None else None
         yield Suspect(cause, remedy, keys)
     if tie.excused_by is not None:
-        keys = None if tie.may_hide else frozenset()  # for when the reading is lost, as in a converted file
-        yield Suspect(cause, remedy, keys, partial(tie.excused_by, history))
+        yield Suspect(cause, remedy, None, partial(tie.excused_by, history))
 
 
 def _choose_interval(ties: Mapping[str, Sequence[Tie]]) -> tuple[str, ...]:
@@ -196,7 +209,9 @@ def _advise_table(history: History, interval: Sequence[str], header: str, tie: T
         )
     elif tie.statuses:
         use = f"use {format_option('columns', f'outcome={header}')} {format_option('outcomes', tie.statuses)}"
-    elif tie.role in ("result", "time") or (tie.role == "key" and not history.has_keys):
+    elif tie.role in ("result", "time") or (
+        tie.role == "key" and not history.has_keys and history.micro is None
+    ):
         use = f"use {format_option('columns', f'{tie.role}={header}')}"
     else:
         use = "read it in a mapping (`dscheck verify --draft-mapping FILE` writes a draft)"

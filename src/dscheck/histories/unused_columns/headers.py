@@ -46,12 +46,17 @@ _PARAMETERS: Final = _split(
 )
 _VERSIONS: Final = _split("version ver revision rev etag generation lsn zxid fence fencing modified")
 _SOFTWARE: Final = _split("http api app client server service sdk protocol tls schema build")
-_SCOPES: Final = _split("tenant bucket namespace ns keyspace table db database collection topic queue org")
+_SCOPES: Final = _split(
+    "tenant customer bucket namespace ns keyspace table db database collection topic queue org"
+    " env environment"
+)
+_DIGESTS: Final = _split("checksum crc hash digest md sha")
 _PRESENCE: Final = _split("found hit miss exists present")
 _TIMES: Final = _split(
     "time timestamp ts t at date datetime asctime clock start started begin end ended finished logged"
 )
 _UNITS: Final = _split("ms us ns s sec sent received")
+_FINE_UNITS: Final = _split("us ns usec nsec micros nanos")
 _MEASURES: Final = _split(
     "bytes nbytes byte size sz length len kb cpu mem memory retry retries attempt attempts tries"
     " redirects hops depth inflight"
@@ -64,7 +69,7 @@ _PLACES: Final = _split(
 )
 _CONTEXTS: Final = _split(
     "level lvl levelname levelno severity log logger category caller file filename line lineno func module"
-    " class source src component service svc app application env environment build sdk api driver library"
+    " class source src component service svc app application build sdk api driver library"
     " cluster shard session user trace traceid traceparent span spanid request req rid correlation uuid"
     " agent ua useragent http method verb url uri path route endpoint protocol proto scheme transport"
     " encoding codec referer cipher browser os country facility"
@@ -78,6 +83,7 @@ _TEXTS: Final = _split("msg message text note comment description detail details
 _FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by enabled")
 """Words that say nothing on their own."""
 
+_MAX_MEASURED: Final = 10**9
 _LEVELS: Final = _split("trace debug info information notice warn warning")
 _SELF_EXPLANATORY: Final = re.compile(
     r"([0-9]{1,3}\.){3}[0-9]{1,3}(:[0-9]+)?"  # an address
@@ -102,6 +108,8 @@ def guess_topic(header: str, sample: Sample) -> Topic:
         is_release = named & _SOFTWARE or any("." in cell and ":" not in cell for cell in sample.cells)
         return Topic.CONTEXT if is_release else Topic.VERSION
     has_fractions = any(number % 1 for number in sample.numbers.values())
+    if last in _DIGESTS and _is_determined_by_value(sample):
+        return Topic.MEASURE
     if last in _SCOPES and sample.numbers and (has_fractions or (len(words) > 1 and words[-1] in _UNITS)):
         return Topic.MEASURE  # db_ms
     if last in _SCOPES:
@@ -113,7 +121,7 @@ def guess_topic(header: str, sample: Sample) -> Topic:
 
 def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
     if all(any(map(str.isdigit, cell)) for cell in sample.cells):
-        if words & _MEASURES:
+        if words & _MEASURES or (words & _FINE_UNITS and _are_measured(sample)):
             return Topic.MEASURE
         if words & (_LATENCIES | _TIMES) or (words & _UNITS and last in _CONTEXTS | _PLACES):
             if _is_setting(sample):
@@ -130,6 +138,18 @@ def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
     if sample.cells <= _LEVELS or all(map(_SELF_EXPLANATORY.fullmatch, sample.cells)):
         return Topic.CONTEXT
     return Topic.UNKNOWN
+
+
+def _is_determined_by_value(sample: Sample) -> bool:
+    pairs = {(row.call.key, row.call.value, row.cell) for row in sample.filled if row.call.value}
+    return bool(pairs) and len(pairs) == len({(key, value) for key, value, _ in pairs})
+
+
+def _are_measured(sample: Sample) -> bool:
+    """Return whether the cells are short durations that nobody would choose: they vary, and are not round."""
+    numbers = sample.numbers.values()
+    is_irregular = len(numbers) > 1 and any(number % 10 for number in numbers)
+    return is_irregular and sample.history.ordered_in_time and max(numbers) < _MAX_MEASURED
 
 
 def _is_setting(sample: Sample) -> bool:

@@ -8,6 +8,8 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
+import numpy as np
+
 from dscheck.histories.unused_columns.flags import select_successful_reads
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.redundancy import extract_template
@@ -19,7 +21,13 @@ from dscheck.histories.unused_columns.sample import (
     group_rows,
     is_default,
 )
-from dscheck.histories.unused_columns.ties import Tie, forget_outcomes, format_functions, set_amounts
+from dscheck.histories.unused_columns.ties import (
+    Tie,
+    empty_results,
+    forget_outcomes,
+    format_functions,
+    set_amounts,
+)
 from dscheck.histories.unused_columns.versions import is_revision
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
@@ -115,6 +123,37 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
         yield Tie(phrase=phrase, affected=unusual)
     else:
         yield Tie(phrase=phrase, may_hide=False, excused_by=partial(forget_outcomes, unusual))
+
+
+def find_write_options(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find a few words that some writes of a function have and others lack, while reads have other words."""
+    if topic.is_descriptive or sample.numbers or sample.is_boolean or len(sample.cells) > _SEVERAL:
+        return
+    of_reads = collect_cells(sample.reads)
+    for rows in group_by_case(sample.writes):
+        cells = collect_cells(rows)
+        options = {cell for cell in cells if not is_default(cell)}
+        if options and options != cells and not options & of_reads and not rows[0].call.is_negative:
+            yield Tie(
+                phrase=f"is set for some calls of {format_functions(rows)}", affected=sample.mark(options)
+            )
+
+
+def find_default(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find reads that return their own cell, although it was never written: `get(key, default)`."""
+    if topic.is_descriptive or any(row.cell for row in sample.writes):
+        return
+    history = sample.history
+    echoes = {row.cell: row.call.row for row in sample.reads if row.cell and row.cell == row.call.value}
+    if len(echoes) > _SEVERAL:
+        return
+    rows = np.zeros(len(history), np.bool_)
+    for cell, row in echoes.items():
+        written = np.isin(history.key, history.key[history.argument == history.result[row]])
+        rows |= sample.mark({cell}) & (history.result == history.result[row]) & ~written
+    if rows.any():
+        phrase = "may be what a read returns if it finds nothing"
+        yield Tie(phrase=phrase, may_hide=False, excused_by=partial(empty_results, rows))
 
 
 def _estimate_agreement(sample: Sample, usual: set[str], reads: int) -> float:

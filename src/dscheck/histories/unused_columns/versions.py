@@ -37,7 +37,7 @@ def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     if topic is Topic.VERSION and _varies_within_a_key(sample):
         yield Tie(phrase="changes between the operations on a key, like a version")
-    elif _is_followed_by_reads(sample) and _outweighs_header(sample, topic):
+    elif _is_followed_by_reads(sample) and _outweighs_header(sample, topic) and not _is_digest(sample):
         yield Tie(phrase="changes with each write and is repeated by reads, like a version")
 
 
@@ -57,7 +57,11 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     if not _varies_within_a_key(sample) or (topic is not Topic.SCOPE and not _may_be_scope(sample, topic)):
         return
-    chance = _estimate_separation(sample) if _is_interleaved(sample) else 1.0
+    trials = _pair_reads_with_writers(sample)
+    crossings = sum(cell not in writers for cell, writers in trials)
+    if topic is not Topic.SCOPE and crossings > max(_SEVERAL, (1 - _MOST) * len(trials)):
+        return  # the history would not pass with such keys either
+    chance = _estimate_coincidence(trials, sample) if _is_interleaved(sample) else 1.0
     if topic is not Topic.CONTEXT or chance < CONCLUSIVE:
         reading = partial(split_keys, sample.column, sample.codes)
         yield Tie(
@@ -106,6 +110,14 @@ def _outweighs_header(sample: Sample, topic: Topic) -> bool:
     if topic is Topic.TIME:
         return len(_pair_writes(sample)) >= _SEVERAL or any(row.call.is_read for row in sample.iter_falls())
     return not topic.is_descriptive or _count_rises(sample) >= _MANY
+
+
+def _is_digest(sample: Sample) -> bool:
+    """Return whether the value determines the cell, even if it is written again. A version would change."""
+    rows = [row for row in sample.filled if row.call.value]
+    writes = [(row.call.key, row.call.value) for row in rows if not row.call.is_read]
+    values = {row.call.value for row in rows}
+    return len(set(writes)) < len(writes) and len({(row.call.value, row.cell) for row in rows}) == len(values)
 
 
 def _varies_within_a_key(sample: Sample) -> bool:
@@ -179,14 +191,13 @@ def _is_interleaved(sample: Sample) -> bool:
     return changes > 2 * len(collect_cells(sample.leading))
 
 
-def _estimate_separation(sample: Sample) -> float:
-    """Return how likely reads would return, by coincidence, what was written under their own cell."""
+def _pair_reads_with_writers(sample: Sample) -> list[tuple[str, set[str]]]:
+    """Return the cell of each read, and the cells of the writes of its result."""
     writers = defaultdict(set)
     for row in sample.writes:
         writers[row.call.key, row.call.value].add(row.cell)
     reads = (row for row in sample.reads if row.call.value and (row.call.key, row.call.value) in writers)
-    trials = [(row.cell, writers[row.call.key, row.call.value]) for row in reads]
-    return _estimate_coincidence(trials, sample)
+    return [(row.cell, writers[row.call.key, row.call.value]) for row in reads]
 
 
 def _estimate_coincidence(trials: Sequence[tuple[str, Collection[str]]], sample: Sample) -> float:

@@ -86,6 +86,7 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""
 
+_DUPLICATES_FIX: Final = "in a mapping, all but the last are called NAME#POSITION: use {mapping=}"
 _TIME_SUFFIX: Final = re.compile("(at|time|timestamp)$")
 """As in `started_at`."""
 _NATIVE_TIME_FIELDS: Final = {"call": "invoked", "return": "returned"}
@@ -145,7 +146,7 @@ class Roles:
             if role in self.conflicts:
                 first, *_ = headers = [self.headers[index].strip() for index in self.conflicts[role]]
                 has_duplicates = len(set(headers)) < len(headers)
-                fix = "rename one of them" if has_duplicates else f"choose one: {{columns={role}={first}}}"
+                fix = _DUPLICATES_FIX if has_duplicates else f"choose one: {{columns={role}={first}}}"
                 names = " and ".join(map(repr, headers))
                 questions.append(HistoryError(f"{names} may both be the {role}", fix=fix))
         if questions:

@@ -49,6 +49,8 @@ _NEGATIVE: Final = split_words(
 )
 _PRESENT: Final = {"found", "exists", "present"}
 _NEUTRAL: Final = {"outcome", "status", "rc", "sqlstate", "retcode", "exitcode", "returncode", "verdict"}
+_SUBJECTS: Final = {"sql", "txn", "tx", "op", "request", "db"}
+"""On their own, these name what was sent, and not how it ended."""
 _QUALIFIED: Final = split_words(
     "code state res result response resp reply return exit http grpc rpc sql txn tx op request is was sc db"
 )
@@ -109,7 +111,7 @@ def _is_measure(column: Field) -> bool:
 
 def _has_outcome_header(column: Field) -> bool:
     names = column.names
-    return bool(names & (_POSITIVE | _NEGATIVE | _NEUTRAL) or (names and names <= _QUALIFIED))
+    return bool(names & (_POSITIVE | _NEGATIVE | _NEUTRAL) or (names - _SUBJECTS and names <= _QUALIFIED))
 
 
 def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:

@@ -87,6 +87,8 @@ class OutcomeResolver:
     """Classifies outcomes under one reading, and counts the ambiguous ones."""
 
     reading: Reading = Reading.CAUTIOUS
+    result_column: str = ""
+    """The header of an unused column that may have the missing results."""
     _ambiguous: Counter[tuple[str, str]] = field(default_factory=Counter)
     """The number of ambiguous operations for each (reason, remedy)."""
 
@@ -96,7 +98,10 @@ class OutcomeResolver:
         lacks_result = not case.has_result and resolved.result is None and resolved.outcome in (None, OK)
         if lacks_result and function and function.needs_result:
             remedy = "write null if nothing was found"
-            if not function.value_is_result:
+            if self.result_column:
+                option = format_option("columns", f"result={self.result_column}")
+                remedy = f"if column {self.result_column} has it, use {option}"
+            elif not function.value_is_result:
                 remedy = f"if a column has it, use {format_option('columns', 'result=...')}"
             if self._is_unknown(f"{case.name} without a result", remedy, count):
                 return RowOutcome(resolved.outcome, is_unread=True)

@@ -26,6 +26,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.events import OVERLAP_FIX, read_event_rows
 from dscheck.histories.formats.columns.expiry import allow_expiry
 from dscheck.histories.formats.columns.fields import count_groups
+from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.mapping import Roles, assign_roles
 from dscheck.histories.formats.columns.operations import Operations, build_history, read_operation_rows
 from dscheck.histories.formats.columns.outcomes import OutcomeResolver, Reading
@@ -57,7 +58,7 @@ def read_table(table: Table) -> History:
     filtered, dropped = table.filter_operations()
     schema = infer_schema(filtered)
     cells = parse_cells(schema)
-    resolver = OutcomeResolver()
+    resolver = OutcomeResolver(result_column=_find_result_column(schema))
     operations = _ROW_READERS[schema.kind](schema, cells, resolver)
     history, rows = build_history(schema, cells, operations)
     history = _separate_overlaps(schema, history)
@@ -88,6 +89,16 @@ def read_exact_table(
     roles = Roles(list(columns), {role: at for at, role in enumerate(columns)}, dict(units), {}, named)
     cells = list(map(Column.of, columns.values()))
     return read_table(Table(name, format, cells, lines, roles, named, is_exact=True))
+
+
+def _find_result_column(schema: Schema) -> str:
+    """Return the header of an unused column that only reads fill, if no column is the result; else ""."""
+    table = schema.table
+    if table.has("result") or table.has("value") or not table.has("function"):
+        return ""
+    is_read = table.calls.mark(returns_value)
+    filled = ((column.header, ~column.cells.mark_empty()) for column in schema.unused)
+    return next((header for header, rows in filled if rows.any() and is_read[rows].all()), "")
 
 
 def _separate_overlaps(schema: Schema, history: History) -> History:

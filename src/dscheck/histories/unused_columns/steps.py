@@ -1,0 +1,67 @@
+"""The steps of transactions as single operations, since a column may qualify the key of each step."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.history import READ, SCAN, History, select_rows
+from dscheck.histories.sources.column import Column
+from dscheck.histories.unused_columns.headers import guess_topic
+from dscheck.histories.unused_columns.redundancy import is_redundant
+from dscheck.histories.unused_columns.sample import Sampler
+from dscheck.histories.unused_columns.ties import Reading, Tie
+from dscheck.histories.unused_columns.versions import find_key_part
+from dscheck.histories.values import NIL
+
+Rows = npt.NDArray[np.intp]
+_BEGIN_AND_COMMIT: Final = 2
+
+
+class StepSampler:
+    """Examines the steps of a history, whose transactions have the input rows `order[first : last + 1]`."""
+
+    def __init__(self, history: History, order: Rows, first: Rows, last: Rows) -> None:
+        micro = history.micro
+        assert micro is not None
+        sizes = np.diff(micro.offsets)
+        owners = np.repeat(np.arange(len(history)), sizes)
+        self._order, self._first, self._last = order, first[owners], last[owners]
+        self._index = np.arange(len(owners)) - micro.offsets[owners]
+        self._markers = (last - first + 1 - sizes)[owners]
+        """For each step, how many rows of its transaction are no steps."""
+        is_read = np.isin(micro.kind, (READ, SCAN))
+        self._steps = replace(
+            select_rows(replace(history, micro=None), owners),
+            functions=("write", "read"),
+            function=is_read.astype(np.uint16),
+            key=np.where(micro.kind == SCAN, NIL, micro.key),
+            argument=np.where(is_read, NIL, micro.value),
+            result=np.where(is_read, micro.value, NIL),
+        )
+        self._sampler = Sampler(self._steps)
+
+    def find_key_part(self, header: str, column: Column) -> Iterator[Tie]:
+        """Find a column that may divide the keys of the steps, such as the name of a table."""
+        begins_empty = column.mark_empty()[self._order[self._first]]
+        has_begin = (self._markers >= _BEGIN_AND_COMMIT) | ((self._markers > 0) & begins_empty)
+        rows = self._order[np.minimum(self._first + has_begin + self._index, self._last)]
+        sample = self._sampler.take(column, column.codes[rows])
+        if not sample.cells or is_redundant(sample):
+            return
+        for tie in find_key_part(sample, guess_topic(header, sample)):
+            assert tie.excused_by is not None
+            reading = partial(self._change_keys, tie.excused_by)
+            yield replace(tie, cleared_by=reading, excused_by=reading)
+
+    def _change_keys(self, reading: Reading, history: History) -> History:
+        micro = history.micro
+        if micro is None or len(micro.key) != len(self._steps):  # a reading that has other steps
+            return history
+        keys = reading(replace(self._steps, values=history.values)).key
+        return replace(history, micro=replace(micro, key=np.where(micro.kind == SCAN, micro.key, keys)))
