@@ -98,7 +98,9 @@ def with_stored_readings(history: History, stored: StoredReadings | None) -> His
     if stored is None or not stored.histories or history.other_readings is not None:
         return history
     doubts = tuple(one for one in history.account.left_out if f"{one.what}: {one.reason}" in stored.doubts)
-    others = tuple(_apply_changes(changes, history) for changes in stored.histories)
+    rest = tuple(one for one in history.account.left_out if one not in doubts)
+    undoubted = replace(history, account=replace(history.account, left_out=rest))
+    others = tuple(_apply_changes(changes, undoubted) for changes in stored.histories)
     return replace(history, other_readings=OtherReadings(doubts, others))
 
 
