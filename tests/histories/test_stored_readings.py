@@ -65,3 +65,14 @@ def test_malformed_stored_changes_are_an_error(tmp_path: Path, hints: str) -> No
     (tmp_path / "run.jsonl").write_text(f'{{"dscheck": 1, "hints": {{{hints}}}}}\n')
     with pytest.raises(DscheckError, match="remove it from the hints"):
         read(tmp_path / "run.jsonl")
+
+
+def test_merged_files_must_pass_under_every_stored_reading(tmp_path: Path) -> None:
+    rows = "a,put,x,1,Y,Y b,put,x,2,N,Y a,put,x,3,Y,N a,get,x,3,Y,Y"
+    assert verify_rows(tmp_path, f"client,op,key,value,c7,c8 {rows}").verdict is UNDECIDED
+    write(read(tmp_path / "run.csv"), tmp_path / "first.jsonl")
+    verify_rows(tmp_path, "client,op,key,value c,put,y,1 c,get,y,1")
+    write(read(tmp_path / "run.csv"), tmp_path / "other.jsonl")
+    assert (
+        verify(read([tmp_path / "first.jsonl", tmp_path / "other.jsonl"], order="time")).verdict is UNDECIDED
+    )

@@ -16,11 +16,8 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
 from dscheck.histories.locations import get_line_offset, unpack_lines
 from dscheck.histories.stored_readings import (
-    StoredReadings,
-    export_readings,
     export_suspects,
     restore_suspects,
-    with_stored_readings,
 )
 from dscheck.histories.watched_calls import iter_watched, with_watched
 
@@ -64,22 +61,12 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     account = sum((history.account for history in histories), Account())
     ordered = tuple(sorted(events, key=lambda event: event.begin))
     merged = replace(merged, events=ordered, hints=hints, account=account)
-    return unpack_lines(_copy_readings(merged, histories), paths)
-
-
-def _copy_readings(merged: History, histories: Sequence[History]) -> History:
-    """Give the merged history, whose lines are packed, the suspects and the other readings of its parts."""
-    parts = [
-        (one, get_line_offset(number) + one.line.astype(np.int64)) for number, one in enumerate(histories)
-    ]
-    suspects = [suspect for part in parts for suspect in export_suspects(*part)]
-    merged = replace(merged, suspects=restore_suspects(suspects, merged))
-    stored = [readings for part in parts if (readings := export_readings(*part))]
-    alike = {(readings.doubts, len(readings.histories)) for readings in stored}
-    if len(alike) != 1 or len(stored) < sum(one.other_readings is not None for one in histories):
-        return merged
-    joined = (sum(changes, ()) for changes in zip(*(one.histories for one in stored), strict=True))
-    return with_stored_readings(merged, StoredReadings(stored[0].doubts, tuple(joined)))
+    suspects = (
+        suspect
+        for number, history in enumerate(histories)
+        for suspect in export_suspects(history, get_line_offset(number) + history.line.astype(np.int64))
+    )
+    return unpack_lines(replace(merged, suspects=restore_suspects(suspects, merged)), paths)
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:

@@ -164,8 +164,12 @@ def combine_with_readings(
     )
     if not omissions:
         return combined
-    other = combine([part.other_readings.histories[0] if part.other_readings else part for part in parts])
-    return replace(combined, other_readings=OtherReadings(omissions, (other,)))
+    readings = [part.other_readings.histories if part.other_readings else (part,) for part in parts]
+    others = tuple(
+        combine([histories[min(index, len(histories) - 1)] for histories in readings])
+        for index in range(max(map(len, readings)))
+    )
+    return replace(combined, other_readings=OtherReadings(omissions, others))
 
 
 def _with_successful(history: History, rows: npt.NDArray[np.int64]) -> History:
