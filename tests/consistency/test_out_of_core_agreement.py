@@ -17,7 +17,9 @@ from dscheck import Recorder, Verification, verify
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.excuses import EXCUSED
 from dscheck.specifications.catalogue import SPECIFICATIONS
-from histories.test_watched_options import ABSENT, Cell, Directory, Entries, Store, record_error
+from histories.test_watched_errors import ABSENT, record_error
+from histories.test_watched_options import Directory, Entries
+from histories.watched_store import Cell, Store
 from sampling import scale_count
 
 
