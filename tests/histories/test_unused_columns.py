@@ -473,3 +473,11 @@ def test_the_advice_for_missing_results_names_their_column(tmp_path: Path) -> No
     rows = "client,op,key,argument,c7 a,put,x,1, a,put,x,2, b,get,x,,1"
     options = parse_options(explain(verify_rows(tmp_path, rows)))
     assert verify_rows(tmp_path, rows, **options).verdict is VIOLATED
+
+
+def test_times_that_vary_are_a_doubt_if_all_operations_begin_together(tmp_path: Path) -> None:
+    rows = ["put,x,1,10:00:01.127", "put,x,2,10:00:02.431", "get,x,1,10:00:03.989"]
+    lines = ["op,key,value,c7,start_ms,duration_ms", *(f"{row},100,5" for row in rows)]
+    (tmp_path / "run.csv").write_text("\n".join(lines))
+    assert "hidden in column c7" in explain(verify(tmp_path / "run.csv"))
+    assert verify(tmp_path / "run.csv", columns="invoked=c7").verdict is VIOLATED

@@ -32,6 +32,7 @@ from dscheck.histories.vocabulary import current_vocabulary
 
 _DETECTORS: Final = (
     clocks.find_time,
+    clocks.find_real_time,
     clocks.find_other_order,
     parameters.find_result,
     flags.find_outcome,

@@ -30,6 +30,22 @@ def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
         yield Tie(phrase=phrase, role="invoked", example=sample.numbers.get(first, first), affected=affected)
 
 
+def find_real_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find times that vary, although all operations begin or end together: at the bound of a query, say."""
+    history = sample.history
+    if topic is Topic.MEASURE or len(sample.cells) < 2 or not (sample.has_dates or sample.has_epoch_times):
+        return
+    rows = [row.call.row for row in sample.rows]
+    clocks = (history.invoke_time, history.return_time)
+    if any(times is not None and np.ptp(times[rows]) == 0 for times in clocks):
+        first = sample.filled[0].cell
+        yield Tie(
+            phrase="holds times that vary, while all operations overlap",
+            role="invoked",
+            example=sample.numbers.get(first, first),
+        )
+
+
 def find_other_order(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find times that contradict the order of the events in the file, if that order stands for real time."""
     history = sample.history
