@@ -176,7 +176,7 @@ def _list_seen(operation: Operation) -> Sequence[Any]:
         case "delete", (key_value.REMOVED, value):
             return [value]
         case "delete", key_value.ABSENT:
-            return [None]
+            return [""]  # like a get of "", it has found that string or nothing
         case "read" | "get", value if operation.outcome == "ok":
             return [value]
     return []
