@@ -110,3 +110,16 @@ def test_column_that_would_be_refused_is_not_advised(tmp_path):
     [doubt] = verify(tmp_path / "run").account.doubts
     assert 'columns="outcome=" if' in str(doubt)
     assert "outcome=state" not in str(doubt)
+
+
+@pytest.mark.parametrize(("last", "exit_code"), [("", 3), ("1", 0)])
+def test_a_dequeue_whose_connection_was_refused_does_not_explain_a_lost_element(tmp_path, last, exit_code):
+    rows = ["a,enqueue,1,,1,2", "b,dequeue,,connection refused,3,4", f"a,dequeue,{last},,5,6"]
+    (tmp_path / "run.csv").write_text("\n".join(["client,op,value,error,start,end", *rows]))
+    assert verify(tmp_path / "run.csv").exit_code == exit_code
+
+
+def test_a_cas_whose_connection_was_refused_says_nothing_about_the_value(tmp_path):
+    rows = ["a,write,1,,1,2", 'b,cas,"[1,2]",connection refused,3,4', "a,read,1,,5,6"]
+    (tmp_path / "run.csv").write_text("\n".join(["client,op,value,error,start,end", *rows]))
+    assert verify(tmp_path / "run.csv")

@@ -21,7 +21,7 @@ from dscheck.specifications.functions import ArgumentKind, Effect, Function, Res
 
 _CERTAIN: Final = {Status.OK: OK, Status.FAILED: FAIL, Status.UNKNOWN: INFO}
 _SPECIFIC: Final = {Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND, Status.REJECTED, Status.FAILED}
-_UNSUCCESSFUL: Final = {Status.FAILED, Status.UNKNOWN, Status.REJECTED, Status.NEGATIVE}
+_UNSUCCESSFUL: Final = {Status.FAILED, Status.UNKNOWN, Status.REJECTED, Status.UNSENT, Status.NEGATIVE}
 
 
 class Reading(Enum):
@@ -151,7 +151,7 @@ class OutcomeResolver:
             if function and function.needs_result:
                 return RowOutcome(OK)
             return RowOutcome(INFO if self._is_unknown(f"{name} was only accepted", remedy, count) else OK)
-        if status is not Status.REJECTED and (result := _get_empty_result(function)):
+        if status not in (Status.REJECTED, Status.UNSENT) and (result := _get_empty_result(function)):
             reason = f"{name} may have found nothing"
             if status is not Status.NOT_FOUND and self._is_unknown(reason, remedy, count):
                 return RowOutcome(INFO)
@@ -160,7 +160,7 @@ class OutcomeResolver:
         if is_read or self._is_unknown(f"{name} may have been rejected", remedy, count):
             return RowOutcome(INFO)
         is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW
-        return RowOutcome(OK, (False,)) if is_cas else RowOutcome(FAIL)
+        return RowOutcome(OK, (False,)) if is_cas and status is not Status.UNSENT else RowOutcome(FAIL)
 
     def _is_unknown(self, reason: str, remedy: str, count: int) -> bool:
         """Count ambiguous operations, and return whether this reading makes them unknown."""

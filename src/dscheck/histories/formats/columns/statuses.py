@@ -20,6 +20,7 @@ class Status(Enum):
     NOT_FOUND = "nothing found"
     PERHAPS_NOT_FOUND = "unknown (perhaps nothing found)"
     REJECTED = "unknown (perhaps failed)"
+    UNSENT = "unknown (perhaps never sent)"
     ACCEPTED = "unknown (perhaps ok)"
     UNSTATED = "unknown (other rows say ok)"
     NEGATIVE = "unknown (perhaps failed or nothing found)"
@@ -52,6 +53,8 @@ _REJECTION: Final = re.compile(
     r"|\b(lock|lock.wait|statement).time.?out"
 )
 """Includes the codes of HTTP, gRPC and SQLSTATE."""
+REFUSED_CONNECTION: Final = re.compile(r"conn(ection)?.?refused|connectexception")
+"""The request did not reach the system, unless the client had tried before."""
 _NO_ERROR: Final = {"ok", "no", "f", "success", "00000", "-", "n/a"}
 
 ZEROS: Final = {"0", "00000"}
@@ -113,6 +116,8 @@ def classify_error(word: str) -> Status | None:
         return None
     if is_not_found_error(word):
         return Status.PERHAPS_NOT_FOUND
+    if REFUSED_CONNECTION.search(word) and not _TIMEOUT.search(word):
+        return Status.UNSENT
     return Status.REJECTED if _REJECTION.search(word) else Status.UNKNOWN
 
 

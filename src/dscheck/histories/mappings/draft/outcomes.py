@@ -11,6 +11,7 @@ from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_error
 from dscheck.histories.formats.columns.statuses import (
     BINARY,
+    REFUSED_CONNECTION,
     Status,
     are_codes,
     classify_code,
@@ -25,8 +26,6 @@ from dscheck.histories.not_found import is_not_found_error
 from dscheck.specifications.functions import ArgumentKind
 
 _PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
-_REFUSED: Final = re.compile(r"conn(ection)?.?refused|connectexception")
-"""The request never reached the system."""
 _NEVER_APPLIED: Final = ("400", "401", "403", "429")
 """HTTP statuses of requests that were turned away, and say nothing about the data."""
 _MAX_UNNAMED_WORDS: Final = 5
@@ -98,7 +97,7 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         status = classify_code(field.words, word) if is_code else None
         if is_timeout_error(word) or status is Status.UNKNOWN:
             guesses.outcomes[text] = "unknown"
-        elif _REFUSED.search(word) or (is_code and word == "111"):  # ECONNREFUSED
+        elif REFUSED_CONNECTION.search(word) or (is_code and word == "111"):  # ECONNREFUSED
             guesses.outcomes[text] = "fail"
         elif text in of_writes:
             guesses.outcomes[text] = "failure"
