@@ -33,6 +33,8 @@ STEPS: Final = {
     "del": "delete",
 } | {kind: kind for kind in MICRO_KINDS}
 """The kind of micro-operation that each name stands for inside a transaction."""
+_LETTERS: Final = {"r": "read", "w": "write"}
+"""Every data type that has one of these letters also has its word."""
 _ALWAYS_RETURNING: Final = split_words(
     "read get load dequeue pop peek poll pop_front pop_back receive consume members elements shift "
     "peek_front peek_back try_lock trylock try_acquire tryacquire acquire lock"
@@ -52,9 +54,8 @@ class Functions:
     @classmethod
     def parse(cls, cells: Column) -> Functions:
         names = cells.recode(_parse_name)
-        declared = meanings(names.distinct)
-        letters = {name: function.name for name, function in declared.items() if len(name) == 1}
-        if letters:  # r and w are spelt out, since several data types have them
+        letters = {name: _LETTERS[name] for name in meanings(names.distinct) if name in _LETTERS}
+        if letters:
             names = names.recode(lambda name: letters.get(name, name))
         declared = meanings(names.distinct)
         if has_own_functions.get() or not _fit_one_type(set(names.distinct) - {""}):
