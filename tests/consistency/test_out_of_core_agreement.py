@@ -25,7 +25,12 @@ from sampling import scale_count
 
 def summarise(result: Verification) -> tuple[Any, ...]:
     account = result.account
-    left_out = sorted((str(one), one.may_hide_violation) for one in account.left_out)
+    # after a violation, only a check in memory goes on to weaker levels, which have omissions of their own
+    by_level = {one.level: set(one.account.left_out) for one in result.level_results}
+    of_requested = set().union(*(by_level.pop(level, ()) for level in result.requested_levels))
+    of_weaker = set().union(*by_level.values()) - of_requested
+    kept = (one for one in account.left_out if one.may_hide_violation or one not in of_weaker)
+    left_out = sorted((str(one), one.may_hide_violation) for one in kept)
     has_anomaly = any(one.anomalies or EXCUSED in one.covered for one in result.level_results)
     account = replace(account, guesses=(), left_out=(), untested=() if has_anomaly else account.untested)
     # partitions warn of the same things, but each with its own examples
