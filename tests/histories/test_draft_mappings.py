@@ -71,7 +71,18 @@ def with_end_in_us(call):
     return as_json_line(call, time=date(call["start"] + call["took"]), elapsed=call["took"])
 
 
+def as_call(call):
+    """A line of Logback. Some of the first reads threw an exception, which stands in place of the result."""
+    is_put = call["verb"] == "put"
+    arguments = f"{call['key']}, {call['value']}" if is_put else call["key"]
+    reply = "returned null" if is_put else f"returned {json.dumps(call['value'])}"
+    reply = "threw ConnectException" if not is_put and 20_000 < call["start"] < 60_000 else reply
+    prefix = f"{date(call['start'] + call['took'])} [worker-{call['client']}] INFO"
+    return f"{prefix} {call['verb']}({arguments}) {reply} in {call['took']} us"
+
+
 SHAPES = {
+    "calls, and errors among the results": lines(as_call),
     "the end, and microseconds": lines(with_end_in_us),
     "the start, and seconds": lines(
         lambda c: as_json_line(c, time=date(c["start"]), elapsed=c["took"] / 1e6)

@@ -123,3 +123,17 @@ def test_a_cas_whose_connection_was_refused_says_nothing_about_the_value(tmp_pat
     rows = ["a,write,1,,1,2", 'b,cas,"[1,2]",connection refused,3,4', "a,read,1,,5,6"]
     (tmp_path / "run.csv").write_text("\n".join(["client,op,value,error,start,end", *rows]))
     assert verify(tmp_path / "run.csv")
+
+
+@pytest.mark.parametrize(
+    ("rows", "columns", "expected"),
+    [
+        (["get,a,ConnectException", "get,a,1"], None, "undecided"),
+        (["get,a,ConnectException", "get,a,1"], "outcome=", "violated"),
+        (["get,a,ConnectException", "get,a,2"], None, "violated"),
+        (["put,a,error", "get,a,error"], None, "holds"),
+        (["put,a,error", "put,a,2", "get,a,error"], None, "violated"),
+    ],
+)
+def test_error_in_place_of_a_result(rows, columns, expected, verdict):
+    assert verdict("op,key,value", "put,a,1", *rows, columns=columns) == expected

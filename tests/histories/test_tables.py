@@ -385,3 +385,17 @@ def test_transaction_read_without_a_result_is_omitted(tmp_path: Path) -> None:
     )
     assert rows(history)[0].micro == (("w", "x", 1), ("r", "y", 2))
     assert "1 outcome (read without a result" in history.hints["warnings"][-1]
+
+
+def test_types_below_the_header_of_duckdb_are_no_row(tmp_path):
+    lines = [
+        "┌───────┬─────────┬───────┐",
+        "│client │   op    │ value │",
+        "│ int64 │ varchar │ int64 │",
+        "├───────┼─────────┼───────┤",
+        "│     1 │ write   │     5 │",
+        "│     1 │ read    │     5 │",
+        "└───────┴─────────┴───────┘",
+    ]
+    (tmp_path / "run.txt").write_text("\n".join(lines), encoding="utf-8")
+    assert read(tmp_path / "run.txt").line.tolist() == [5, 6]

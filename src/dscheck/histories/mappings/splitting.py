@@ -16,10 +16,13 @@ _QUERY: Final = re.compile(r"[\w.%-]++=[^\s&]*+(?:&[\w.%-]++=[^\s&]*+)++")
 _DATE: Final = r"\d{4}[-/]\d\d[-/]\d\d \d\d:[\d:]++(?:[.,]\d++)?+(?: ?[+-][\d:]{2,5}|Z)?+(?![^\s|])"
 _BRACKETS: Final = reduce(lambda inner, _: rf"[\[{{](?:[^\[\]{{}}]++|{inner})*+[\]}}]", range(4), "(?!)")
 """Square or curly brackets, nested up to four deep."""
+_DURATION: Final = r"\d[\d.]*+ (?:[mnuµ]s|s)(?![^\s|,])"
 _WORD: Final = re.compile(
-    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?|({_DATE}|[^\s|]++)|(?(1)|(?!)))"""
+    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?"""
+    rf"""|([^\W\d][\w.:]*+)(\([^()]*+\)|{_BRACKETS})(?!\S)|\(([^\s()]++)\)(?!\S)"""
+    rf"""|({_DATE}|{_DURATION}|[^\s|]++)|(?(1)|(?!)))"""
 )
-"""An optional name, and a quoted, bracketed or plain word."""
+"""An optional name, and then a quoted or bracketed word, a call, a word in parentheses, or a plain word."""
 
 
 def split_fields(value: Any) -> dict[Any, Any]:
@@ -55,7 +58,13 @@ def _collect_pairs(items: list[Any]) -> dict[Any, Any]:
 def _split_words(text: str) -> dict[Any, Any]:
     words: dict[Any, Any] = {}
     index = 0
-    for name, quoted, nested, plain in _WORD.findall(text):
+    for name, quoted, nested, callee, arguments, enclosed, plain in _WORD.findall(text):
+        if callee and not name:
+            parts = _split_arguments(arguments[1:-1])
+            if parts.keys().isdisjoint(words) and (arguments[0] == "(" or "=" in arguments):
+                words |= parts
+                arguments = ""
+        plain = plain or callee + arguments or (enclosed and (f"({enclosed})" if name else enclosed))
         word = plain or nested or quoted
         if quoted and "\\" in quoted:
             with suppress(ValueError):
@@ -66,6 +75,14 @@ def _split_words(text: str) -> dict[Any, Any]:
             words[index] = word[1:-1] if nested.startswith("[") and not _is_json(nested) else word
             index += 1
     return words
+
+
+def _split_arguments(text: str) -> dict[str, Any]:
+    """Return the arguments of a call. Those without a name are arg0, arg1 and so on."""
+    return {
+        name if isinstance(name, str) else f"arg{name}": word.removesuffix(",")
+        for name, word in _split_words(text).items()
+    }
 
 
 def _is_json(text: str) -> bool:

@@ -279,7 +279,10 @@ def _split_csv(lines: Iterable[str], header: Header, header_line: str) -> Iterat
 
 def _split_at_bars(lines: Iterable[str], header: Header, header_line: str) -> Iterator[Row]:
     has_border = header_line.lstrip().startswith(header.separator)
-    for number, line in enumerate(lines, header.offset + 2):
+    lines = iter(lines)
+    start = list(islice(lines, 2))
+    has_types = header.separator == "│" and [line[:1] for line in start] == ["│", "├"]  # as DuckDB prints
+    for number, line in islice(enumerate(chain(start, lines), header.offset + 2), has_types, None):
         if not _RULE.fullmatch(line):
             yield number, _split_bar_line(line, header.separator, has_border=has_border)
 

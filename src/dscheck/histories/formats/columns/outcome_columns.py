@@ -250,6 +250,8 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
     for column in () if "outcome" in table.named else unused:
         for suggested in _iter_suspected(table, column):
             suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
+    for suggested in _iter_errors_in_results(table, statuses):
+        suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
     rows = statuses.map(lambda status: status not in (None, Status.OK), np.bool_)
     rows = (rows | suspected.map(bool, np.bool_)) & ~_find_declared(table).map(bool, np.bool_)
     timed_out, found_nothing = np.zeros((2, len(rows)), np.bool_)
@@ -269,6 +271,24 @@ def _iter_suspected(table: Table, column: Field) -> Iterator[Column]:
         is_readable = _is_readable(table, column)
         by_status = {one: SuspectedStatus(column.header, one, is_readable) for one in set(meanings.values())}
         yield column.words.recode(meanings.get).recode(by_status.get)
+
+
+def _iter_errors_in_results(table: Table, statuses: Column) -> Iterator[Column]:
+    """Suspect the reads without a status whose result looks like an error, and is no value of a write."""
+    results = table.fields.get("result") or table.fields.get("value")
+    if results is None or table.is_exact or "outcome" in table.named:
+        return
+    reads = _mark_successful_reads(table)
+    rows = reads & statuses.map(lambda status: status is None, np.bool_)
+    errors = _find_error_texts(results.words.take(rows).distinct) if rows.any() else []
+    if errors and (arguments := table.fields.get("argument") or table.fields.get("value")):
+        cells = arguments.cells.take(~reads).distinct if arguments is results else arguments.cells.distinct
+        written = set(map(normalise_word, cells))
+        errors = [error for error in errors if error not in written]
+    if errors:
+        status = SuspectedStatus(results.header, Status.UNKNOWN, is_readable=False)
+        rows &= results.words.map(set(errors).__contains__, np.bool_)
+        yield combine(lambda marked: status if marked else None, rows)
 
 
 def _is_readable(table: Table, column: Field) -> bool:

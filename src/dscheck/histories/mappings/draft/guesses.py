@@ -47,6 +47,8 @@ class Guesses:
     """By function."""
     results: dict[str, Field] = field(default_factory=dict)
     condition: Condition | None = None
+    reply: Field | None = None
+    """The field of the results, if it holds the errors too."""
     questions: list[str] = field(default_factory=list)
     unanswered: list[str] = field(default_factory=list)
     """The questions on which the sample has too little evidence for any verdict."""

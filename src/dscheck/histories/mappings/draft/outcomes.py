@@ -28,6 +28,8 @@ from dscheck.specifications.functions import ArgumentKind
 _PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
 _NEVER_APPLIED: Final = ("400", "401", "403", "429")
 """HTTP statuses of requests that were turned away, and say nothing about the data."""
+ERROR_WORDS: Final = ("error", "exception", "timeout", "timed out", "refused", "unavailable")
+"""A result that contains one of these is an error, unless the log writes such values."""
 _MAX_UNNAMED_WORDS: Final = 5
 _MIN_READS: Final = 8
 """A flag that has one value in this many successful reads may be the outcome."""
@@ -47,7 +49,9 @@ def explain_outcome(guesses: Guesses) -> None:
     """Guess what the words of the outcome mean. This needs the results."""
     rows, outcome, error = guesses.returns, guesses.roles.get("outcome"), guesses.roles.get("error")
     if outcome is None and error is None:
-        _guess_flag(guesses)
+        _guess_reply(guesses)
+        if guesses.reply is None:
+            _guess_flag(guesses)
     elif outcome is not None:
         _explain_statuses(guesses, outcome)
     elif error is not None and len(set(error.at(rows))) <= MAX_WORDS:
@@ -108,6 +112,26 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
     if unclear:
         listed = shorten_input(", ".join(map(repr, unclear)))
         guesses.questions.append(f"What does {field.name} mean if it is {listed}? See OUTCOMES.")
+
+
+def _guess_reply(guesses: Guesses) -> None:
+    """Find a field that holds the result of a call, or else its error."""
+
+    def find_error(field: Field, rows: Sequence[int]) -> str | None:
+        return next((text for text in field.at(rows) if any(map(text.lower().count, ERROR_WORDS))), None)
+
+    arguments = [source for source in guesses.arguments.values() if isinstance(source, Field)]
+    for field in guesses.results.values():
+        if error := find_error(field, guesses.returns):
+            question = f"Is {shorten_input(error)!r} in {field.name} an error, and no value?"
+            rows = zip(guesses.functions, guesses.calls, strict=True)
+            writes = [row for name, row in rows if name in guesses.arguments]
+            if not any(find_error(argument, writes) for argument in arguments):
+                guesses.reply = field
+                guesses.questions.append(question)
+            elif field in arguments:  # a failed write may have its error in place of its value
+                guesses.unanswered.append(question)
+            return
 
 
 def _guess_flag(guesses: Guesses) -> None:

@@ -13,6 +13,7 @@ from dscheck.common.text import escape_unprintable
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
+from dscheck.histories.mappings.draft.outcomes import ERROR_WORDS
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 
@@ -117,6 +118,9 @@ class _Writer:
                 f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
             )
             yield from ("}", "")
+        if self._guesses.reply:
+            yield from ("", "def find_error(reply):", f"    words = {_quote_all(ERROR_WORDS)}")
+            yield from ("    return reply if any(word in str(reply).lower() for word in words) else None", "")
         if self._nulls:
             yield from ("", "def parse(text):")
             yield from (f"    return None if text in {_quote_all(self._nulls)} else parse_value(text)", "")
@@ -226,6 +230,8 @@ class _Writer:
 
     def _list_outcome(self) -> list[str]:
         """Return the keywords of the outcome. One that is false may have failed, or found nothing."""
+        if self._guesses.reply:
+            return [f"error=find_error({self._get(self._guesses.reply)})"]
         if not self._guesses.outcomes:
             return self._list_keywords(("outcome", "error"))
         assignment = f"status = {self._get(self._roles['outcome'])}"
