@@ -70,13 +70,13 @@ if TYPE_CHECKING:
     from dscheck.checker.search.result import Result
     from dscheck.checker.traces.replay import replay, retrace
     from dscheck.common.errors import DscheckError, HiddenState, ModelError
+    from dscheck.common.mappings import Invoke, Op, Return, mapping
     from dscheck.common.verdict import Verdict
     from dscheck.consistency.verification import Verification
     from dscheck.consistency.verify import verify
     from dscheck.histories.building import Builder
     from dscheck.histories.history import History
     from dscheck.histories.mappings.fields import fields_of, parse_value
-    from dscheck.histories.mappings.notation import Invoke, Op, Return, mapping
     from dscheck.histories.reading import read
     from dscheck.histories.recorder import Recorder
     from dscheck.specifications.specification import Specification
@@ -172,7 +172,7 @@ _MODULE_OF = {
     "follow": "dscheck.trace_validation.follow",
     "Validation": "dscheck.trace_validation.result",
     **dict.fromkeys(("Reading", "Start"), "dscheck.trace_validation.readings"),
-    **dict.fromkeys(("Invoke", "Op", "Return", "mapping"), "dscheck.histories.mappings.notation"),
+    **dict.fromkeys(("Invoke", "Op", "Return", "mapping"), "dscheck.common.mappings"),
     **dict.fromkeys(("fields_of", "parse_value"), "dscheck.histories.mappings.fields"),
     "History": "dscheck.histories.history",
     "Recorder": "dscheck.histories.recorder",

@@ -27,7 +27,7 @@ from dscheck.cli.outputs import HTML, JSON, Output, Outputs
 from dscheck.cli.progress import format_search_progress, progress_line, progress_option
 from dscheck.cli.text_options import text_options
 from dscheck.common.formatting import format_duration
-from dscheck.histories.mappings.notation import load_mapping, split_reference
+from dscheck.common.mappings import load_mapping, split_reference
 from dscheck.trace_validation.follow import follow as follow_model
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
 from dscheck.trace_validation.result import Validation

@@ -14,11 +14,11 @@ from dscheck.cli.drafting import with_draft_option
 from dscheck.cli.help_sections import option
 from dscheck.cli.text_options import text_options
 from dscheck.common import option_names
+from dscheck.common.mappings import load_mapping
 from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption
 from dscheck.histories.history import History
-from dscheck.histories.mappings.notation import load_mapping
 from dscheck.histories.reading import formats, read
 from dscheck.histories.vocabulary import DECIMALS
 

@@ -10,11 +10,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from dscheck.common.mappings import MappingSource
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats import native
 from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import History
-from dscheck.histories.mappings.notation import MappingSource
 from dscheck.histories.reading import Source, read
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.vocabulary import use_vocabulary

@@ -13,6 +13,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, NamedTuple
 
+from dscheck.common.mappings import MappingSource
 from dscheck.histories.accounting import with_account
 from dscheck.histories.columns import Parse
 from dscheck.histories.errors import DRAFT_FIX, HistoryError, WrongOption
@@ -21,7 +22,6 @@ from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.questions import OpenQuestions
 from dscheck.histories.formats.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
-from dscheck.histories.mappings.notation import MappingSource
 from dscheck.histories.normalize.archives import has_archive_magic
 from dscheck.histories.normalize.folders import (
     extract_archives,

@@ -14,9 +14,9 @@ from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory
+from dscheck.common.mappings import get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import last_user_frame
-from dscheck.histories.mappings.notation import get_options
 from dscheck.trace_validation.default_mapping import DefaultMapping
 from dscheck.trace_validation.matching import describe, describe_record
 from dscheck.trace_validation.readings import LogError, Reading, Start

@@ -15,10 +15,10 @@ from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import enforce_limits
+from dscheck.common.mappings import MappingOptions, get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.spelling import suggest
 from dscheck.histories.files import STANDARD_INPUT, as_regular_files
-from dscheck.histories.mappings.notation import MappingOptions, get_options
 from dscheck.histories.normalize.folders import extract_archives, list_files
 from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.size_limits import size_limits

@@ -7,8 +7,8 @@ from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from dscheck.common.mappings import Invoke, Op, Return
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.mappings.notation import Invoke, Op, Return
 
 Item = Op | Invoke | Return
 

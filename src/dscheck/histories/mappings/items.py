@@ -8,9 +8,9 @@ from dataclasses import fields
 from operator import attrgetter
 from typing import Any, Final
 
+from dscheck.common.mappings import Op
 from dscheck.histories.mappings.events import Item
 from dscheck.histories.mappings.fields import read_whole
-from dscheck.histories.mappings.notation import Op
 from dscheck.histories.sources.column import MISSING, Column
 
 _DEFAULTS: Final = {field.name: MISSING if field.default is ... else field.default for field in fields(Op)}

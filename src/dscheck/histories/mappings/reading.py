@@ -19,6 +19,15 @@ from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.garbage import collect_garbage_rarely
+from dscheck.common.mappings import (
+    Invoke,
+    MappingOptions,
+    MappingSource,
+    Op,
+    Return,
+    get_options,
+    load_mapping,
+)
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError
@@ -28,15 +37,6 @@ from dscheck.histories.locations import find_common_folder, get_line_offset, unp
 from dscheck.histories.mappings.events import Item, pair_events
 from dscheck.histories.mappings.fields import UnreadFields, track
 from dscheck.histories.mappings.items import Items
-from dscheck.histories.mappings.notation import (
-    Invoke,
-    MappingOptions,
-    MappingSource,
-    Op,
-    Return,
-    get_options,
-    load_mapping,
-)
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.initial_fields import with_initial_fields
 from dscheck.histories.sources.records import ReadOptions, RecordReader
