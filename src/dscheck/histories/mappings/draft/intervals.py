@@ -49,14 +49,19 @@ class _Intervals(NamedTuple):
     units: dict[str, str]
     """By the option of `mapping`."""
     starts: Numbers
-    ends: Numbers
+    spans: Numbers
+    """The durations. They are kept, since a difference of two dates has a rounding error."""
     tolerance: float
     extent: float
     """The time from the first operation to the last, by the field of the time alone."""
 
     @property
+    def ends(self) -> Numbers:
+        return self.starts + self.spans
+
+    @property
     def length(self) -> float:
-        return float(np.nanmedian(self.ends - self.starts))
+        return float(np.nanmedian(self.spans))
 
     @property
     def names(self) -> int:
@@ -106,9 +111,8 @@ def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Ite
             tolerance = max(start.step * UNITS[unit], end.step * UNITS[end.units[0]])
             is_known = start.is_numeric and end.is_numeric and start.units == end.units == (unit,)
             units = {"time_unit": unit} if is_known else {}
-            yield _Intervals(
-                {"invoked": start, "returned": end}, units, starts, ends, tolerance, float(np.ptp(starts))
-            )
+            series = {"invoked": start, "returned": end}
+            yield _Intervals(series, units, starts, ends - starts, tolerance, float(np.ptp(starts)))
     for role, clock, duration in product(("returned", "invoked"), clocks, durations):
         for time_unit, unit in product(clock.units, duration.units):
             times, spans = clock.numbers * UNITS[time_unit], duration.numbers * UNITS[unit]
@@ -118,9 +122,7 @@ def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Ite
             tolerance = clock.step * UNITS[time_unit] + duration.step * UNITS[unit]
             extent = float(np.nanmax(times) - np.nanmin(times))
             if not np.isnan(starts).all():
-                yield _Intervals(
-                    {role: clock, "duration": duration}, units, starts, starts + spans, tolerance, extent
-                )
+                yield _Intervals({role: clock, "duration": duration}, units, starts, spans, tolerance, extent)
 
 
 def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
@@ -146,7 +148,7 @@ def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
         -min((share for field, share in overlaps.items() if _is_evidence(field, groups)), default=0),
         share_rising(reading.ends, reading.tolerance) == 1,
         -reading.tolerance,
-        float(np.nansum(reading.ends - reading.starts)) // (count * max(reading.tolerance, 1) / 10),
+        float(np.nansum(reading.spans)) // (count * max(reading.tolerance, 1) / 10),
         -float(np.nanmin(reading.starts)),  # a collector's time stamp is later than the program's own
     )
 
@@ -155,8 +157,8 @@ def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
     """Return whether anything shows which of its times is the start, and which the end."""
     if "duration" not in reading.series or reading.names > reading.series["duration"].is_named:
         return True
-    spans = (reading.ends - reading.starts) * (1 if "returned" in reading.series else -1)
-    other = reading._replace(starts=reading.starts + spans, ends=reading.ends + spans)
+    shift = reading.spans * (1 if "returned" in reading.series else -1)
+    other = reading._replace(starts=reading.starts + shift)
     for field in filter(lambda field: _is_evidence(field, groups), groups):
         own = _share_overlapping(reading, groups[field])
         if own < _MAX_OVERLAP and own < _share_overlapping(other, groups[field]):
