@@ -106,6 +106,7 @@ nav:
       - how-to/mutate.md
       - how-to/traces.md
       - how-to/large-models.md
+      - how-to/views.md
       - how-to/long-searches.md
       - how-to/cluster.md
       - how-to/continuous-integration.md

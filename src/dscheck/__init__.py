@@ -62,6 +62,7 @@ if TYPE_CHECKING:
         sequentially_consistent,
         sometimes,
         var,
+        view,
         volatile,
     )
     from dscheck.checker.search.explore import explore
@@ -150,6 +151,7 @@ __all__ = [
     "sometimes",
     "var",
     "verify",
+    "view",
     "volatile",
 ]
 

@@ -282,6 +282,12 @@ class Worker:
     def collect_output(self, *replies: bytes) -> bytes:
         """Return the new states for the coordinator, selected by the owners' replies."""
 
+class Quotient(Protocol):
+    """The callback of a breadth-first search on one machine, without a journal or disk, under a view."""
+
+    def merge(self, first: int, states: list[list[int]]) -> list[tuple[int, int]]:
+        """Take the states from number `first` on; return (state, representative) for the merged ones."""
+
 @final
 class Search:
     """A state store and the search that fills it."""
@@ -295,6 +301,7 @@ class Search:
         workers: int = 1,
         spec: tuple[Rules, Learner, list[list[int]]] | None = None,
         direct: DirectRunner | None = None,
+        view: Quotient | None = None,
     ) -> Self: ...
     def breadth_first(
         self,

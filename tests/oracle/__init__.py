@@ -9,6 +9,7 @@ method runs in Python in every state, without footprints or interning.
     steps.py       the enabled steps: actions, deliveries, faults
     properties.py  state properties, step properties and refinement
     operations.py  linearizability and sequential consistency
+    view.py        the identity of states under a @view
     search.py      breadth-first search
     liveness.py    liveness under fairness
 """

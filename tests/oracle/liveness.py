@@ -47,7 +47,9 @@ def build_graph(model: Model, depth: int | None, cached_steps: Mapping[Hashable,
             if not all(holds(state, bound, args) for bound, args in instances(model, "bound")):
                 continue
             enabled = cached_steps.get(state.identity()) or steps(state)
-            changing = [step for step in enabled if step.after and step.after.identity() != state.identity()]
+            changing = [
+                step for step in enabled if step.after and step.after.exact_identity != state.exact_identity
+            ]
             graph.steps[state.identity()] = changing
             following |= {step.after.identity(): step.after for step in changing if step.after}
         level = [state for name, state in following.items() if name not in graph.states]

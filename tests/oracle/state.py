@@ -68,8 +68,9 @@ class Network:
     def identity(self) -> Hashable:
         """Return a key for the network; the order of sending matters only within a FIFO channel."""
         if self.kind == "fifo":
+            routed = [((message.src, message.dst), name) for name, message in self.named]
             return frozenset(
-                (ends, tuple(map(identity, messages))) for ends, messages in self.channels().items()
+                (ends, tuple(name for route, name in routed if route == ends)) for ends in self.channels()
             )
         return frozenset(Counter(name for name, _ in self.named).items())
 
@@ -103,11 +104,18 @@ class State:
         )
 
     @cached_property
-    def _identity(self) -> Hashable:
+    def exact_identity(self) -> Hashable:
         values = frozenset((place, identity(value)) for place, value in self.changed.items())
         return values, self.network.identity(), partial_order(self.history)
 
+    @cached_property
+    def _identity(self) -> Hashable:
+        from oracle.view import view_identity  # it runs methods on states
+
+        return view_identity(self) if self.model.declared("view") else self.exact_identity
+
     def identity(self) -> Hashable:
+        """Return a key that is equal for the states that count as one."""
         return self._identity
 
 

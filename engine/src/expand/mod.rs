@@ -30,7 +30,7 @@ use crate::patches::{AffectedTrees, Patches};
 use crate::rules::{
     Gap, Leaf, NodeId, Observation, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP, WalkEnd,
 };
-use crate::store::Store;
+use crate::store::{MergedStates, Store};
 use crate::symmetry::SymmetryScratch;
 
 /// States are mostly visited in order, so one that is this far ahead is prefetched.
@@ -46,6 +46,7 @@ pub struct Snapshot<'a> {
     pub store: &'a Store,
     /// With symmetry reduction: the orbit size of each stored state.
     pub orbit_sizes: &'a [u32],
+    pub merged: &'a MergedStates,
     pub property_bits: &'a PropertyBits,
     /// Whether the words of each successor are needed, and not only its root.
     pub needs_words: bool,

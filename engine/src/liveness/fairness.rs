@@ -95,9 +95,9 @@ impl Scc<'_> {
     fn has_internal_step(&self, mut steps: Range<u32>) -> bool {
         let component = self.component_of[self.nodes[0] as usize];
         steps.any(|step| {
-            self.region
-                .target(0, step)
-                .is_some_and(|to| component != 0 && self.component_of[to as usize] == component)
+            self.region.target(0, step).is_some_and(|to| {
+                to == self.nodes[0] || component != 0 && self.component_of[to as usize] == component
+            })
         })
     }
 
@@ -105,7 +105,10 @@ impl Scc<'_> {
     fn starves_fair_action(&self, budget: &Budget) -> Result<bool, StopReason> {
         if self.nodes.len() == 1 {
             budget.tick(1)?;
-            return Ok(self.region.fair_actions(self.nodes[0]).next().is_some());
+            return Ok(self
+                .region
+                .fair_actions(self.nodes[0])
+                .any(|(_, steps)| !self.has_internal_step(steps)));
         }
         let mut starved: Vec<u32> = self.region.fair_actions(self.nodes[0]).map(|(tree, _)| tree).collect();
         for &node in self.nodes {

@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use crate::components::FilteredGraph;
 
-/// Numbered states and steps in compressed sparse row form, without stuttering steps.
+/// Numbered states and steps in compressed sparse row form, without stuttering steps. With a view, a step
+/// can still lead to its own source.
 pub struct StateGraph {
     /// The first step of each state, followed by the total number of steps.
     offsets: Vec<u32>,

@@ -181,7 +181,8 @@ impl CycleFinder<'_> {
             budget.tick(1)?;
             for step in self.region.edges(node) {
                 let Some(next) = self.region.target(node, step) else { continue };
-                if self.component_of[next as usize] != self.component_of[node as usize] {
+                let component = self.component_of[node as usize]; // 0 for all components of one node
+                if next != node && (component == 0 || self.component_of[next as usize] != component) {
                     continue;
                 }
                 self.step_visits += 1;

@@ -19,6 +19,7 @@ pub struct PythonHost<'a> {
     pub learner: &'a Py<PyAny>,
     pub spec_learner: Option<&'a Py<PyAny>>,
     pub direct_runner: Option<&'a Py<PyAny>>,
+    pub view: Option<&'a Py<PyAny>>,
     pub progress: Option<Py<PyAny>>,
     pub pause: Duration,
     pub last_progress: Mutex<Instant>,
@@ -69,6 +70,18 @@ impl Host for PythonHost<'_> {
         let missing = || SearchError::Failure("the rules need direct runs, but there is no runner".into());
         let runner = self.direct_runner.ok_or_else(missing)?;
         Python::attach(|py| direct::run(runner.bind(py), queries).map_err(|error| to_search_error(py, error)))
+    }
+
+    fn has_view(&self) -> bool {
+        self.view.is_some()
+    }
+
+    fn merge(&self, first: u32, states: Vec<Vec<u32>>) -> Result<Vec<(u32, u32)>, SearchError> {
+        let view = self.view.expect("only a search with a view merges states");
+        Python::attach(|py| {
+            let called = view.call_method1(py, "merge", (first, states));
+            called.and_then(|pairs| pairs.extract(py)).map_err(|error| to_search_error(py, error))
+        })
     }
 
     fn poll(&self, progress: &Progress) -> Result<(), SearchError> {

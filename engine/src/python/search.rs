@@ -106,6 +106,7 @@ pub struct Search {
     learner: Py<PyAny>,
     spec_learner: Option<Py<PyAny>>,
     direct_runner: Option<Py<PyAny>>,
+    view: Option<Py<PyAny>>,
     initial: Vec<Vec<u32>>,
     workers: usize,
     /// `None` while a search is running, and after one has failed.
@@ -155,6 +156,7 @@ impl Search {
                 learner: &self.learner,
                 spec_learner: self.spec_learner.as_ref(),
                 direct_runner: self.direct_runner.as_ref(),
+                view: self.view.as_ref(),
                 progress,
                 pause,
                 last_progress: Mutex::new(Instant::now()),
@@ -208,7 +210,7 @@ impl Search {
 #[pymethods]
 impl Search {
     #[new]
-    #[pyo3(signature = (rules, learner, initial, *, workers = 1, spec = None, direct = None))]
+    #[pyo3(signature = (rules, learner, initial, *, workers = 1, spec = None, direct = None, view = None))]
     fn new(
         rules: &Rules,
         learner: Py<PyAny>,
@@ -216,6 +218,7 @@ impl Search {
         workers: usize,
         spec: Option<SpecArguments>,
         direct: Option<Py<PyAny>>,
+        view: Option<Py<PyAny>>,
     ) -> Search {
         let space = StateSpace::new(rules.shared.clone());
         let (mut refinement, mut spec_learner) = (None, None);
@@ -225,7 +228,7 @@ impl Search {
             spec_learner = Some(abstract_learner);
         }
         let state = Mutex::new(Some(State { space, refinement, search: None }));
-        Search { learner, spec_learner, direct_runner: direct, initial, workers, state }
+        Search { learner, spec_learner, direct_runner: direct, view, initial, workers, state }
     }
 
     #[pyo3(signature = (*, depth = None, states = None, seconds = None, memory = None, deadlock = false,

@@ -162,9 +162,12 @@ impl Block {
         }
     }
 
-    /// Adds the current state to its categories, unless it exceeds a bound.
+    /// Adds the current state to its categories, unless it exceeds a bound or is merged.
     fn count_categories(&mut self, context: &Context, expander: &Expander, index: u32) {
-        if expander.counters.is_empty() || !expander.exceeded_bounds.is_empty() {
+        if expander.counters.is_empty()
+            || !expander.exceeded_bounds.is_empty()
+            || context.snapshot.merged.contains(index)
+        {
             return;
         }
         let trees = std::iter::successors(expander.counters.first_from(0), |tree| {
@@ -354,6 +357,7 @@ impl Block {
             if is_done && self.finding.is_none() {
                 let exceeds_bound = !expander.exceeded_bounds.is_empty();
                 match self.mode {
+                    _ if context.snapshot.merged.contains(index) => {}
                     _ if is_blocked && (exceeds_bound || self.mode == BlockMode::Check) => {}
                     _ if exceeds_bound => self.tally.pruned += context.snapshot.orbit_size(index),
                     BlockMode::Check => self.tally.at_depth_limit += context.snapshot.orbit_size(index),

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use super::block::{Block, BlockMode};
+use super::block::{BLOCK_STATES, Block, BlockMode};
 use super::breadth_first::StateBackend;
 use super::journal::{RecordKind, serialize_duplicates};
 use super::last_steps::LastSteps;
@@ -72,6 +72,9 @@ impl StateBackend for LocalBackend {
         }
         let window = levels.window(levels.checked);
         session.window_end = window.end;
+        if session.host.has_view() {
+            merge_states(session, window.end as u32)?;
+        }
         let mut blocks =
             Block::split_window(window.start as u32..window.end as u32, mode, levels.is_initial());
         for block in &mut blocks {
@@ -129,6 +132,22 @@ impl StateBackend for LocalBackend {
     fn parent(&self, state: u64) -> Option<u64> {
         self.parents.parent(state as u32).map(u64::from)
     }
+}
+
+/// Finds the merged ones among the states before number `end`, in the order of their numbers.
+fn merge_states(session: &mut Session, end: u32) -> Result<(), SearchError> {
+    for first in (session.space.merged.classified..end).step_by(BLOCK_STATES as usize) {
+        let states = first..end.min(first.saturating_add(BLOCK_STATES));
+        let values = states.clone().map(|state| session.space.values(state)).collect();
+        let pairs = session.host.merge(first, values)?;
+        session.space.merged.extend(pairs, states.end);
+        session.poll()?;
+    }
+    // Reading a set can allocate slots.
+    if session.sync() {
+        session.reset_expanders();
+    }
+    Ok(())
 }
 
 impl LocalBackend {
@@ -204,7 +223,8 @@ impl LocalBackend {
     }
 
     /// Records the last steps of the new states, if sleep sets apply to them. They do not with symmetry
-    /// reduction, which permutes the steps, or on disk, where states are renumbered.
+    /// reduction, which permutes the steps, with a view, which leaves states unexpanded, or on disk, where
+    /// states are renumbered.
     fn record_last_steps(&mut self, session: &Session, levels: &Levels) {
         let store = &session.space.store;
         self.last_steps.discard_before(levels.checked as usize);
@@ -212,6 +232,7 @@ impl LocalBackend {
             self.last_steps = LastSteps::default();
         } else if session.options.max_depth.is_none_or(|max_depth| (levels.ends.len() as u64) < max_depth)
             && session.space.read_rules().symmetry.is_none()
+            && !session.host.has_view()
         {
             self.last_steps.extend(store.len(), &self.new_states.last_steps);
         }

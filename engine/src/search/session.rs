@@ -70,6 +70,15 @@ pub trait Host: Sync {
     fn run_directly(&self, _queries: &[DirectQuery]) -> Result<Vec<Vec<DirectResult>>, SearchError> {
         unreachable!("no tree is direct without a plan")
     }
+    /// Whether states with the same view count as one.
+    fn has_view(&self) -> bool {
+        false
+    }
+    /// Takes the values of the states from number `first` on. Returns those whose view an earlier state has,
+    /// as (state, representative) pairs.
+    fn merge(&self, _first: u32, _states: Vec<Vec<u32>>) -> Result<Vec<(u32, u32)>, SearchError> {
+        unreachable!("no state is merged without a view")
+    }
     /// Checks for signals and reports progress. Called periodically, on the calling thread.
     fn poll(&self, progress: &Progress) -> Result<(), SearchError>;
     /// Called once, at the first poll after a write to the journal failed.

@@ -8,7 +8,7 @@ use crate::layout::{Fit, Grouping, Layout};
 use crate::patches::{AffectedTrees, Patches};
 use crate::records::Record;
 use crate::rules::{Leaf, RuleSet, TreeKind};
-use crate::store::{OrbitSizes, PackedStates, Roots, Store};
+use crate::store::{MergedStates, OrbitSizes, PackedStates, Roots, Store};
 use crate::symmetry::{SymmetryScratch, build_concrete_trace};
 
 use super::new_states::NewStates;
@@ -24,6 +24,7 @@ pub struct StateSpace {
     property_bits: PropertyBits,
     pub store: Store,
     orbit_sizes: OrbitSizes,
+    pub merged: MergedStates,
     /// The number of times that a state was re-encoded because a slot outgrew the layout.
     pub reencoded_states: usize,
     growth_count: u64,
@@ -45,6 +46,7 @@ impl StateSpace {
             property_bits: PropertyBits::default(),
             store,
             orbit_sizes: OrbitSizes::default(),
+            merged: MergedStates::default(),
             reencoded_states: 0,
             growth_count: 0,
         };
@@ -151,6 +153,7 @@ impl StateSpace {
             triggers: &self.triggers,
             store: &self.store,
             orbit_sizes: self.orbit_sizes.sizes(),
+            merged: &self.merged,
             property_bits: &self.property_bits,
             needs_words: needs_words || rules.symmetry.is_some(),
             reached_goals,
@@ -216,7 +219,7 @@ impl StateSpace {
 
     /// Returns the number of states that a range of stored states represents.
     pub fn count_represented(&self, stored: Range<usize>) -> u64 {
-        self.orbit_sizes.count_represented(stored)
+        self.orbit_sizes.count_represented(stored.clone()) - self.merged.count(&stored)
     }
 
     pub fn values(&self, index: u32) -> Vec<u32> {
@@ -231,7 +234,8 @@ impl StateSpace {
         words
     }
 
-    /// Returns the steps from a stored state to stored states, as (tree, picks, target) triples.
+    /// Returns the steps from a stored state to stored states, as (tree, picks, target) triples. A merged
+    /// target is replaced by its representative.
     pub fn successors(&self, index: u32) -> Vec<(u32, Vec<u32>, u32)> {
         let (rules, reached_goals) = (self.read_rules(), TreeSet::default());
         let snapshot = self.snapshot(&rules, &reached_goals, false);
@@ -246,7 +250,7 @@ impl StateSpace {
                 Ok(Target::Root(root)) => self.store.roots().find(root),
                 Ok(Target::New) | Err(_) => None,
             };
-            steps.extend(target.map(|to| (tree, picks, to)));
+            steps.extend(target.map(|to| (tree, picks, self.merged.representative(to))));
         }
         steps
     }

@@ -100,7 +100,9 @@ impl GraphBlock<'_> {
     fn add(&mut self, context: &Context, expander: &mut Expander, index: u32) -> bool {
         let mut misses = Vec::new();
         expander.refresh_properties(context.snapshot, &mut misses);
-        let is_unexpanded = index >= self.expanded || !expander.exceeded_bounds.is_empty();
+        let is_unexpanded = index >= self.expanded
+            || !expander.exceeded_bounds.is_empty()
+            || context.snapshot.merged.contains(index);
         if !is_unexpanded {
             expander.refresh_steps(context.snapshot, &mut misses);
         }
@@ -158,7 +160,8 @@ impl GraphBlock<'_> {
         for &root in &self.waiting {
             roots.prefetch_key(hash(root));
         }
-        self.targets.extend(self.waiting.drain(..).map(|root| roots.find(root).expect(STORED)));
+        let states = self.waiting.drain(..).map(|root| roots.find(root).expect(STORED));
+        self.targets.extend(states.map(|state| context.snapshot.merged.representative(state)));
     }
 }
 

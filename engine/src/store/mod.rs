@@ -8,6 +8,7 @@
 mod archive;
 mod buckets;
 mod interner;
+mod merged;
 mod orbits;
 mod owners;
 mod packed;
@@ -16,6 +17,7 @@ mod roots;
 
 pub use archive::{create_temp_file, read_at};
 pub use interner::{Interner, Key, hash};
+pub use merged::MergedStates;
 pub use orbits::{OrbitSizes, total_size};
 pub use owners::Partitioner;
 pub use packed::PackedStates;

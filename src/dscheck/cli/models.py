@@ -75,6 +75,7 @@ def _format_details(model: type[Model], reference: str) -> Iterator[Line]:
         ("lemmas", LEMMAS),
         ("goals", ("sometimes",)),
         ("bounds", ("bound",)),
+        ("views", ("view",)),
         ("terminal states", ("ends",)),
     ):
         yield from _format_table(

@@ -40,6 +40,7 @@ from dscheck.checker.notation.properties import (
 )
 from dscheck.checker.notation.tables import each
 from dscheck.checker.notation.variables import durable, var, volatile
+from dscheck.checker.notation.views import view
 from dscheck.common import aliases
 
 __all__ = [
@@ -79,6 +80,7 @@ __all__ = [
     "sequentially_consistent",
     "sometimes",
     "var",
+    "view",
     "volatile",
 ]
 

@@ -16,6 +16,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type
+from dscheck.checker.notation.views import VIEW
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -36,6 +37,8 @@ class Behaviour:
             annotations = self._resolve_annotations(declared)
             if declared.kind == "receive":
                 self._declared[index] = self._add_handler(declared, list(annotations.values()))
+            elif declared.kind == VIEW and (messages := _find_message_classes(list(annotations.values()))):
+                self._declared[index] = replace(declared, options={"messages": messages})
             else:
                 self._ranges[declared.name] = [
                     self._parameter_range(declared, *item) for item in annotations.items()
@@ -144,6 +147,8 @@ class Behaviour:
     def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> tuple[Any, ...]:
         context = _describe_parameter(declared, name)
         if isinstance(annotation, type) and issubclass(annotation, Message):
+            if declared.kind == VIEW:
+                raise ModelError(f"{context} is a message, so it must be the only parameter of the view")
             raise ModelError(f"{context} is a message; write `@receive` instead of `@{declared.kind}`")
         members = enumerate_range(annotation, self._layout)
         if members is None:
@@ -206,6 +211,12 @@ def _classes(annotation: Any) -> tuple[type[Any], ...]:
     """Return the classes of an annotation that is a class or a union of classes."""
     parts = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     return tuple(part if isinstance(part, type) else object for part in parts)
+
+
+def _find_message_classes(annotations: list[Any]) -> tuple[type[Message], ...]:
+    """Return the message classes of a method whose one parameter is a message; otherwise none."""
+    classes = _classes(annotations[0]) if len(annotations) == 1 else ()
+    return classes if all(issubclass(cls, Message) for cls in classes) else ()
 
 
 def _to_snake_case(name: str) -> str:

@@ -27,6 +27,12 @@ NOT_VIEWED: Final = ComparedByIdentity()
 _MAX_VIEW_RESULTS: Final = 10_000
 
 
+def is_same_state(first: State, second: State) -> bool:
+    """Return whether two states are equal. Slots that were allocated later are 0 in the shorter one."""
+    length = max(len(first), len(second))
+    return [*first, *[0] * (length - len(first))] == [*second, *[0] * (length - len(second))]
+
+
 def number_at(state: State, slot: int) -> int:
     """Return the value number in a slot, which may have been added after the state was encoded."""
     return state[slot] if slot < len(state) else 0

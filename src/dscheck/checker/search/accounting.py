@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from dscheck.checker.notation.properties import LIVENESS, PROPERTIES
 from dscheck.checker.notation.revisions import find_revision, list_missing_properties
 from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.notation.views import name_views
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import STRONG, UNFAIR, WEAK, declared_fairness
 from dscheck.checker.search.liveness import NEED_FAIRNESS
@@ -33,6 +34,7 @@ def build_account(system: System, result: Result) -> Account:
                 model, {checked.kind for checked in result.properties}, result.actions
             ),
             *(describe_bounds(model) if result.pruned else ()),
+            *([f"states with the same {name_views(model)} behave alike"] if result.merged else ()),
             *([f"depth at most {result.depth}"] if result.stop == "depth" else ()),
             *describe_zero_budgets(model),
         ),
@@ -129,7 +131,9 @@ def _find_untested(result: Result) -> Iterator[Doubt]:
     if result.finding is not None or not result.is_partial:
         return
     if not result.undecided_by_depth:
-        remedy = "raise the @bound, or replace it by require(...) in the actions"
+        remedy = (
+            "raise the @bound or, if it limits a counter or a log that grows forever, replace it by a @view"
+        )
         yield from (Doubt(reason, remedy) for reason in result.undecided.values())
     vacuous = dict(result.vacuous)
     if NO_OPERATION in vacuous.values() and all(checked.name in vacuous for checked in result.properties):

@@ -11,7 +11,9 @@ from dscheck.checker.notation.inheritance import explain_violation
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.profiler import MethodCost, list_costs
+from dscheck.checker.rules.quotient import Quotient
 from dscheck.checker.rules.surroundings import Surroundings, prepared
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.accounting import build_account, find_untested_durable
@@ -34,9 +36,11 @@ from dscheck.checker.search.request import (
 from dscheck.checker.search.result import Result, build_empty_result
 from dscheck.checker.search.symbolic.report import SymbolicReport
 from dscheck.checker.search.symmetry import SymmetryReduction
+from dscheck.checker.search.view import ViewAudit
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
+from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.verdict import Verdict
 
@@ -71,6 +75,8 @@ class Exploration:
         self._checkpoint, self._pool = checkpoint, pool
         self._surroundings = prepared.get() or Surroundings(model)
         self._discarded_calls = 0
+        self._quotient: Quotient | None = None
+        self._view_doubt: Doubt | None = None
 
     def _reset_system(self) -> None:
         """Create a system without any footprints."""
@@ -105,8 +111,16 @@ class Exploration:
         if self._request.engine != "symbolic":
             system = self._system
             direct = system.direct if self._request.walks is None else None
+            if self._model.declared(VIEW) and self._request.walks is None:
+                self._quotient = Quotient(system)
             self._search = Search(
-                system.rules, system, system.initial, workers=self._workers, spec=abstract, direct=direct
+                system.rules,
+                system,
+                system.initial,
+                workers=self._workers,
+                spec=abstract,
+                direct=direct,
+                view=self._quotient,
             )
 
     def run(self, progress: Progress | None) -> Result:
@@ -136,6 +150,7 @@ class Exploration:
                         self._checkpoint.restart(self._reduction)
                 if report.finding is None:
                     liveness = self._check_liveness(report, report_progress if progress else None)
+                    self._audit_view(report, liveness)
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
                 audited = self._audit()
         except LimitReached as reached:
@@ -228,6 +243,18 @@ class Exploration:
             liveness = replace(liveness, untested=dict.fromkeys(names, reason))
         return replace(liveness, stop=report.stop) if liveness.stop == "exhausted" else liveness
 
+    def _audit_view(self, report: Report | SymbolicReport, liveness: LivenessResult | None) -> None:
+        """Look for merged states that behave differently, unless there is a violation."""
+        if self._quotient is None or self._search is None or (liveness and liveness.finding):
+            return
+        if liveness is not None and liveness.unconfirmed:
+            name = self._quotient.name
+            reason = f"{liveness.unconfirmed} has a counterexample under {name} that the model cannot replay"
+            self._view_doubt = Doubt(reason, "add what the steps and properties depend on to the view")
+        elif report.stop in ("exhausted", "depth"):
+            audit = ViewAudit(self._system, self._search, self._quotient)
+            self._view_doubt = audit.find_doubt(self._request, self._budget)
+
     def _audit(self) -> tuple[int, bool]:
         """Return the number of footprints that were run again, and whether the audit finished."""
         audit = self._request.audit
@@ -256,7 +283,7 @@ class Exploration:
         if liveness is not None and liveness.finding is not None:
             trace, finding = liveness.trace, liveness.finding
         is_unminimized |= liveness is not None and liveness.has_untraced_violation
-        if finding is None and stop == "exhausted":
+        if finding is None and stop == "exhausted" and (self._view_doubt is None or request.allow_vacuous):
             finding = self._find_missed_goal(goals)
         properties = list_checked_properties(system, request.properties)
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
@@ -282,6 +309,7 @@ class Exploration:
             levels=tuple(report.levels),
             frontier=report.frontier,
             pruned=report.pruned,
+            merged=0 if self._quotient is None else len(self._quotient.merged),
             terminal_states=report.ended,
             actions=count_actions(system, report.taken),
             properties=properties,
@@ -308,7 +336,7 @@ class Exploration:
             cluster=self._pool.stats if self._pool else None,
             graph=graph,
         )
-        return _add_verdict(system, result)
+        return _add_verdict(system, result, self._view_doubt)
 
     def _describe_revision(self, finding: Finding | None) -> str:
         cls = type(self._model)
@@ -350,9 +378,11 @@ def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, 
     return dict(zip(system.counted, counts, strict=False))
 
 
-def _add_verdict(system: System, result: Result) -> Result:
+def _add_verdict(system: System, result: Result, view_doubt: Doubt | None) -> Result:
     """Add the account, and the verdict that follows from it or from the finding."""
     account = build_account(system, result)
+    if view_doubt is not None:
+        account = replace(account, untested=(view_doubt, *account.untested))
     if result.finding is not None:
         verdict = Verdict.INVALID if result.finding.kind == "fault" else Verdict.VIOLATED
     else:

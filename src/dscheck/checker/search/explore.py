@@ -30,6 +30,7 @@ from dscheck.checker.search.request import (
     resolve_model,
 )
 from dscheck.checker.search.result import Result
+from dscheck.checker.search.view import resolve_engine
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common import aliases
 from dscheck.common.account import check_strictness
@@ -152,11 +153,12 @@ def explore(
         allow_vacuous=allow_vacuous,
         strict=strict,
     )
+    request = resolve_engine(model, request, has_checkpoint=checkpoint is not None)
     opener = None if checkpoint is None else partial(open_checkpoint, Path(checkpoint), checkpoint_interval)
     with connected(cluster) as machines, collect_garbage_rarely():
         pool, threads = (WorkerPool(machines, workers, memory), None) if machines else (None, workers)
         run = partial(_explore, workers=threads or default_workers(), checkpoint_opener=opener, pool=pool)
-        search = partial(race, explore=run) if engine == "auto" else run
+        search = partial(race, explore=run) if request.engine == "auto" else run
         start = partial(search, model, request, progress=progress)
         result = raise_if_interrupted(start) if raise_on_interrupt else start()
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)

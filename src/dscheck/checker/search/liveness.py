@@ -10,7 +10,9 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.search.vacuity import BoundEvidence, find_untested
+from dscheck.checker.search.view import confirm_path
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.liveness import explain_liveness
 
@@ -40,6 +42,8 @@ class LivenessResult:
     """Whether a property is violated, but a limit prevented the construction of a trace."""
     untested: Mapping[str, str] = field(default_factory=dict)
     """The properties that a depth or a @bound leaves undecided, each with the reason."""
+    unconfirmed: str = ""
+    """The property whose counterexample exists only under the @view."""
 
 
 def list_liveness_properties(system: System) -> tuple[str, ...]:
@@ -70,14 +74,18 @@ def check_liveness(
         memory=memory,
         progress=progress,
     )
+    unchecked = tuple(dict.fromkeys(system.instances[tree].name for tree in trees[report.holding_count :]))
     if not report.trace:
-        unchecked = (system.instances[tree].name for tree in trees[report.holding_count :])
         evidence = {tree: BoundEvidence(*flags) for tree, flags in zip(trees, report.evidence, strict=False)}
         reasons = {} if report.holding_count < len(trees) else find_untested(system, evidence)
-        return LivenessResult(report.stop, tuple(dict.fromkeys(unchecked)), untested=reasons)
+        return LivenessResult(report.stop, unchecked, untested=reasons)
     path, loop = report.trace, None
     if report.cycle is not None:
         path, loop = [*path, *report.cycle], len(path) - 1
+    if system.model.declared(VIEW):
+        if (confirmed := confirm_path(system, trees[report.holding_count], path, loop)) is None:
+            return LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
+        path, loop = confirmed
     trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult(
         "violation",

@@ -63,6 +63,8 @@ class Result(ModelOutcome):
     """States found but not expanded."""
     pruned: int
     """States not expanded because a @bound is false there."""
+    merged: int = 0
+    """States that are not expanded, and not among `states`, because an earlier state has their @view."""
     terminal_states: int | None
     """Expanded states without a successor; None if not counted."""
     actions: Mapping[str, int | None]
@@ -214,6 +216,7 @@ class Result(ModelOutcome):
                 "levels": list(self.levels),
                 "frontier": self.frontier,
                 "pruned": self.pruned,
+                "merged": self.merged,
                 "ended": self.terminal_states,
                 "counts": dict(self.counts),
                 "actions": dict(self.actions),

@@ -16,6 +16,7 @@ from dscheck._engine import Report, Rules
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, MONITORED
 from dscheck.checker.notation.values import key
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.encoding import Encoding
 from dscheck.checker.rules.transposition import Atom, NotPermutable, Transposition, map_to_abstract
 from dscheck.checker.search.checkpoint import CheckpointError
@@ -208,6 +209,8 @@ def _find_obstacle(model: Model, request: Request) -> str:
         return "only the explicit engine supports it"
     if request.walks is not None:
         return "random walks do not support it"
+    if model.declared(VIEW):
+        return "it does not support a @view"
     if request.coverage:
         return "coverage needs every state"
     if request.states is not None:

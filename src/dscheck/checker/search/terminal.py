@@ -40,7 +40,9 @@ def format_headline(result: Result) -> str:
                 f"{_abbreviate_names(result.undecided_by_depth)}"
             )
             return f"{result.model} is undecided: no violation up to depth {result.depth}, {caveat}"
-        case Verdict.UNDECIDED if result.is_finished and not result.unchecked_liveness:
+        case Verdict.UNDECIDED if result.is_finished and (
+            result.account.obstacle or not result.unchecked_liveness
+        ):
             return f"{result.model} is undecided: {result.account.obstacle}"
         case Verdict.UNDECIDED:
             seen = (
@@ -106,6 +108,8 @@ def _list_decided_liveness(result: Result) -> list[str]:
 
 
 def _explain_unchecked(result: Result) -> str:
+    if result.merged and result.is_finished:
+        return "needs a view that keeps what the steps depend on"
     return "cannot be checked by random walks" if result.stop == "walks" else "needs a finished search"
 
 
@@ -147,6 +151,9 @@ def _format_scope(result: Result) -> str:
     if result.stop == "depth":
         frontier, verb = plural(result.frontier, "state"), "was" if result.frontier == 1 else "were"
         return f" up to depth {result.depth} ({frontier} at that depth {verb} not expanded)"
+    if result.merged:
+        within = " and within its bound" if result.pruned else ""
+        return f" under its view{within}, in all {plural(result.states, 'state')}"
     if result.pruned:
         return f" within its bound, in all {plural(result.states, 'state')}"
     return f" in all its {plural(result.states, 'state')}"
@@ -289,6 +296,8 @@ def format_summary(result: Result) -> Iterator[tuple[str, str]]:
     if result.stop in ("exhausted", "depth") and result.depth is not None:
         covered.append(f"{plural(result.depth, 'step')} deep")
     yield "covered", ", ".join(covered)
+    if result.merged:
+        yield "merged", f"{plural(result.merged, 'more state')} with the view of an earlier one"
     if result.stuck:
         yield "stuck", f"{plural(result.stuck, 'state')} cannot reach the goal"
     if result.symmetry is not None:

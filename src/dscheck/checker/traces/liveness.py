@@ -8,19 +8,23 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Search
+from dscheck.checker.notation.views import VIEW, name_views
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS, UNFAIR, WEAK
+from dscheck.checker.rules.quotient import Quotient
+from dscheck.checker.rules.slot import State, is_same_state
 from dscheck.checker.rules.tracked_run import observe_state
 from dscheck.checker.traces.evidence import explain_state
 from dscheck.checker.traces.finding import Finding, Reason
+from dscheck.checker.traces.view_replay import ViewReplay
 from dscheck.common.errors import DscheckError
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
 
 _MAX_LISTED_STEPS: Final = 6
+_MAX_UNMERGED_STATES: Final = 2_000
 _MAX_REPLAY_STATES: Final = 20_000_000
 """Limit of the explicit search for a goal in a replay. A symbolic search may have covered far more."""
 
@@ -38,7 +42,18 @@ def explain_liveness(system: System, tree: int, path: Sequence[EngineStep], loop
     finding = explain_state(system, system.instances[tree], state)
     if len(cycle) == 1:
         finding = replace(finding, reasons=(*finding.reasons, *_describe_last_state(system, path)))
+    if system.model.declared(VIEW):
+        finding = replace(finding, reasons=(*finding.reasons, *_describe_view(system, cycle, loop)))
     return finding
+
+
+def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None) -> Iterator[Reason]:
+    """Yield the part of a counterexample that rests on the view."""
+    name = name_views(system.model)
+    if loop is None:
+        yield Reason(f"the states that follow were searched under {name}")
+    elif not is_same_state(cycle[0][2], cycle[-1][2]):
+        yield Reason(f"the states before and after the loop differ, but are equal under {name}")
 
 
 def evaluate_liveness(system: System, tree: int, state: State) -> int:
@@ -60,14 +75,8 @@ def iter_successors(system: System, tree: int, state: State) -> Iterator[tuple[l
     for run in system.runs(tree, state):
         if run.leaf != DISABLED and run.error is None:
             after = system.encoding.slots.apply(state, *run.effects)
-            if not _is_same(after, current):
+            if not is_same_state(after, current):
                 yield list(run.run.picks), after
-
-
-def _is_same(first: State, second: State) -> bool:
-    """Return whether two states are equal. Slots that were allocated later are 0 in the shorter one."""
-    length = max(len(first), len(second))
-    return [*first, *[0] * (length - len(first))] == [*second, *[0] * (length - len(second))]
 
 
 def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator[Reason]:
@@ -92,7 +101,7 @@ def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], lo
     The cycle must be closed and fair, and must miss the goal.
     """
     states = [state for _, _, state in path[loop:]]
-    if not states or not _is_same(states[0], states[-1]):
+    if not states or not _is_closed(system, path[loop:]):
         return False
     masks = [evaluate_liveness(system, tree, state) for _, _, state in path]
     has_goal = [bool(mask & 1) for mask in masks]
@@ -110,13 +119,30 @@ def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], lo
     return is_violated and _is_fair(system, path[loop:])
 
 
+def _is_closed(system: System, cycle: Sequence[EngineStep]) -> bool:
+    """Return whether a path ends in its first state, or can be repeated up to the model's view."""
+    if is_same_state(cycle[0][2], cycle[-1][2]):
+        return True
+    return bool(system.model.declared(VIEW)) and ViewReplay(system).repeats(cycle)
+
+
+def _finds_goal_nearby(system: System, tree: int, state: State) -> bool:
+    """Return whether a small search without the view reaches the goal of a property."""
+    search = Search(system.rules, system, [list(state)])
+    count = sum(search.breadth_first(states=_MAX_UNMERGED_STATES).stored)
+    return any(evaluate_liveness(system, tree, search.state(index)) & 1 for index in range(count))
+
+
 def is_goal_unreachable(system: System, tree: int, state: State) -> bool:
     """Return whether no path leads from a state to the goal of a property, by exhaustive search.
 
     Raises:
         DscheckError: too many states are reachable.
     """
-    search = Search(system.rules, system, [list(state)])
+    quotient = Quotient(system) if system.model.declared(VIEW) else None
+    if quotient is not None and _finds_goal_nearby(system, tree, state):
+        return False
+    search = Search(system.rules, system, [list(state)], view=quotient)
     report = search.breadth_first(states=_MAX_REPLAY_STATES)
     if report.finding is not None:
         return False
@@ -145,7 +171,7 @@ def _is_fair(system: System, path: Sequence[EngineStep]) -> bool:
         is_enabled = [tree in enabled for enabled in enabled_by_state]
         is_required = fairness != UNFAIR and (all(is_enabled) or fairness != WEAK)
         is_taken = any(
-            _is_same(after, successor)
+            is_same_state(after, successor)
             for enabled, (_, after) in zip(enabled_by_state, pairs, strict=False)
             for successor in enabled.get(tree, ())
         )

@@ -1,0 +1,39 @@
+//! The states that a view merges with earlier ones.
+
+use std::ops::Range;
+
+/// A merged state is stored and checked, but not expanded. Its representative, the first state with the same
+/// view, takes its place in the state graph. Empty without a view.
+#[derive(Default)]
+pub struct MergedStates {
+    /// (state, representative) pairs in ascending order.
+    pairs: Vec<(u32, u32)>,
+    /// The number of leading states whose view is known.
+    pub classified: u32,
+}
+
+impl MergedStates {
+    /// Adds the merged ones among the states from `classified` up to `end`.
+    pub fn extend(&mut self, pairs: Vec<(u32, u32)>, end: u32) {
+        self.pairs.extend(pairs);
+        self.classified = end;
+    }
+
+    #[inline]
+    pub fn contains(&self, state: u32) -> bool {
+        self.representative(state) != state
+    }
+
+    /// Returns the state that stands for `state`, which may be itself.
+    #[inline]
+    pub fn representative(&self, state: u32) -> u32 {
+        let position = self.pairs.binary_search_by_key(&state, |&(merged, _)| merged);
+        position.map_or(state, |position| self.pairs[position].1)
+    }
+
+    /// Returns the number of merged states in a range.
+    pub fn count(&self, states: &Range<usize>) -> u64 {
+        let count_before = |end: usize| self.pairs.partition_point(|&(state, _)| (state as usize) < end);
+        (count_before(states.end) - count_before(states.start)) as u64
+    }
+}

@@ -1,0 +1,84 @@
+"""`@view`: an abstraction of the state. A search treats states with the same view as one."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Hashable, Mapping, Sequence, Set
+from traceback import format_exception_only
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.marks import Declared, mark
+from dscheck.checker.notation.run import Disabled
+from dscheck.checker.notation.values import check_value, key
+from dscheck.common.errors import ModelError, user_code
+from dscheck.common.limits import raise_if_out_of_memory
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.model import Model
+
+View = TypeVar("View", bound=Callable[..., object])
+
+VIEW: Final = "view"
+_ATOMS: Final = frozenset((type(None), bool, int, str))
+
+
+def view(function: View) -> View:
+    """Mark a method whose value identifies a state, in place of the variables. (TLA+: VIEW.)
+
+    Of the states with the same view, a search expands only the first. So they must agree in all properties,
+    and their steps must lead to the same views. The results of several such methods, and of one method for
+    all its arguments, form one view.
+
+    Messages in flight, crashed nodes, partitions, fault budgets and recorded operations still distinguish
+    states. A method whose one parameter is a message gives the value that stands for the fields of such a
+    message in flight, or None to leave the message out.
+    """
+    return mark(function, VIEW)
+
+
+def name_views(model: Model) -> str:
+    """Return the view of a model as messages name it: `@view lag`."""
+    return f"@view {', '.join(declared.name for declared in model.declared(VIEW))}"
+
+
+def evaluate_view(declared: Declared, model: Model, args: Sequence[Any]) -> Hashable:
+    """Evaluate a view in the current run, and return the key of its value."""
+    try:
+        with user_code(declared):
+            value = _freeze(declared.call(model, *args))
+    except Disabled:
+        raise ModelError(f"{declared}: require(...) is for actions; every state needs a view") from None
+    except ModelError:
+        raise
+    except Exception as raised:
+        raise_if_out_of_memory(raised)
+        text = "".join(format_exception_only(raised)).strip()
+        raise ModelError(f"{declared} raised {text}").with_traceback(raised.__traceback__) from raised
+    check_value(value, f"the result of {declared}")
+    return None if value is None else key(value)
+
+
+def evaluate_message_view(model: Model, message: Message) -> Hashable:
+    """Return the key that stands for a message in the current run; None if the view leaves it out."""
+    methods = (one for one in model.declared(VIEW) if isinstance(message, one.options.get("messages", ())))
+    parts = [evaluate_view(declared, model, (message,)) for declared in methods]
+    if not parts:
+        return key(message)
+    return None if None in parts else (type(message), message.src, message.dst, *parts)
+
+
+def _freeze(value: Any) -> Any:
+    """Return a value with tuples and frozensets in place of its lists, sets and dicts."""
+    if type(value) in _ATOMS:
+        return value
+    if type(value) is tuple or isinstance(value, list | deque):
+        return tuple([_freeze(part) for part in value])
+    if isinstance(value, Counter):
+        return value.value
+    if isinstance(value, Set):
+        return frozenset(value)
+    if isinstance(value, Mapping):
+        return frozenset((name, _freeze(part)) for name, part in value.items())
+    return value

@@ -1,0 +1,109 @@
+"""Replay of a path through merged states on the real model, and of a loop that only a @view closes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.properties import COUNTED
+from dscheck.checker.rules.footprint import DISABLED
+from dscheck.checker.rules.instances import PREDICATES, STEPS
+from dscheck.checker.rules.quotient import Quotient
+from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.rules.tracked_run import observe_state
+
+if TYPE_CHECKING:
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.system import System
+
+_REPLAYED_STEPS: Final = 1_000
+"""A loop is repeated for about this many steps, and at least twice."""
+_IGNORED_KINDS: Final = ("bound", "sometimes", COUNTED, "every_step")
+"""The predicates in which states with the same view may differ."""
+
+
+def evaluate_properties(system: System, state: State) -> dict[int, int]:
+    """Return the result of each state predicate on which a verdict depends, by tree."""
+    trees = system.trees(*(kind for kind in PREDICATES if kind not in _IGNORED_KINDS))
+    return {tree: system.run(tree, observe_state(state), ()).leaf for tree in trees}
+
+
+def iter_steps(system: System, state: State, trees: Sequence[int]) -> Iterator[EngineStep]:
+    """Yield the outcomes of these steps in a state, including stuttering steps."""
+    for tree in trees:
+        for run in system.runs(tree, state):
+            if run.leaf != DISABLED and run.error is None:
+                yield tree, list(run.run.picks), system.encoding.slots.apply(state, *run.effects)
+
+
+def name_step(instance: Instance) -> str:
+    """Return the label of a step, without the fields of its message, which a view may hide."""
+    return instance.label() if instance.delivery is None else f"{instance.name}({instance.delivery.dst})"
+
+
+class ViewReplay:
+    """Takes steps on the real model that match those of a path, up to the view."""
+
+    def __init__(self, system: System) -> None:
+        self._system, self._quotient = system, Quotient(system)
+
+    def follow(self, start: State, steps: Sequence[EngineStep]) -> list[EngineStep] | None:
+        """Take the same steps from `start`; return None if a view or a property's value differs."""
+        return self._follow(start, [(tree, self._observe(state)) for tree, _, state in steps])
+
+    def repeats(self, cycle: Sequence[EngineStep]) -> bool:
+        """Return whether the steps after the first entry, which is their start, can be taken again and again.
+
+        Each round must have the same steps, views and property values. The enabled steps, which decide
+        fairness, are compared in rounds 2, 4, 8 and so on, and in the last.
+        """
+        (_, _, start), *steps = cycle
+        state = cycle[-1][2]
+        if self._observe(start) != self._observe(state):
+            return False
+        expected = [(tree, self._observe(after)) for tree, _, after in steps]
+        enabled = [self._count_enabled(after) for _, _, after in steps]
+        rounds = max(2, _REPLAYED_STEPS // len(steps))
+        for number in range(2, rounds + 1):
+            if (taken := self._follow(state, expected)) is None:
+                return False
+            is_compared = number.bit_count() == 1 or number == rounds
+            if is_compared and [self._count_enabled(after) for _, _, after in taken] != enabled:
+                return False
+            state = taken[-1][2]
+        return True
+
+    def _observe(self, state: State) -> Hashable:
+        return self._quotient.view_of(state), tuple(evaluate_properties(self._system, state).values())
+
+    def _count_enabled(self, state: State) -> Counter[str]:
+        system = self._system
+        trees = [tree for tree in system.trees(*STEPS) if not system.instances[tree].repeats_steps]
+        enabled = {
+            tree for tree, _, after in iter_steps(system, state, trees) if not is_same_state(state, after)
+        }
+        return Counter(name_step(system.instances[tree]) for tree in enabled)
+
+    def _follow(self, state: State, expected: Sequence[tuple[int, Hashable]]) -> list[EngineStep] | None:
+        taken = []
+        for tree, observed in expected:
+            candidates = self._iter_similar_steps(state, tree)
+            step = next((step for step in candidates if self._observe(step[2]) == observed), None)
+            if step is None:
+                return None
+            taken.append(step)
+            state = step[2]
+        return taken
+
+    def _iter_similar_steps(self, state: State, tree: int) -> Iterator[EngineStep]:
+        """Yield the outcomes of a step, and then those of the same step for other messages."""
+        system, instance = self._system, self._system.instances[tree]
+        yield from iter_steps(system, state, [tree])
+        if instance.delivery is not None:
+            newest_first = reversed(system.trees(instance.kind))
+            similar = (other for other in newest_first if system.instances[other].name == instance.name)
+            for other in similar:
+                if name_step(system.instances[other]) == name_step(instance):
+                    yield from iter_steps(system, state, [other])
