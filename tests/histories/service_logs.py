@@ -153,7 +153,7 @@ def run_with_flag(random: Random, count: int, is_buggy: bool) -> list[Call]:
 
 
 def run_with_version(random: Random, count: int, is_buggy: bool) -> list[Call]:
-    """Values repeat, and versions tell them apart. The bug is a read of an old version of the same value."""
+    """Values repeat, and versions distinguish them. The bug is a read of an old version of the same value."""
     render = random.choice([lambda n: 100 + n, lambda n: hashlib.sha256(bytes(n)).hexdigest()[:12]])
     calls, state = schedule(random, count - 2), {}
     append(calls, "put", None)

@@ -228,3 +228,30 @@ def test_a_bare_word_does_not_hide_the_pairs_of_a_line(tmp_path):
     text = writes + "op=get, key=a, miss start=5 end=6"
     log, code, _ = draft(tmp_path, text)
     assert read(log, mapping=code).operation(2).key == "a"
+
+
+def with_reply(reply, level):
+    """A log whose results hold the errors too. One late read has this reply."""
+    calls = simulate(is_stale=False)
+    last = next(call for call in reversed(calls) if call["verb"] == "get")
+
+    def format_call(call):
+        words = f"{call['key']} {call['value']} => OK" if call["verb"] == "put" else None
+        words = words or f"{call['key']} => {reply if call is last else call['value'] or 'nil'}"
+        prefix = f"{date(call['start'] + call['took'])} {level if call is last else 'INFO'}"
+        return f"{prefix} thread={call['client']} {call['verb']} {words} ({call['took']}us)"
+
+    return lines(format_call)(calls)
+
+
+@pytest.mark.parametrize("reply", ["error-7", "ConnectException", "NoSuchElementException"])
+def test_a_result_that_may_be_an_error_or_a_wrong_value_is_an_unanswered_question(tmp_path, reply):
+    log, code, _ = draft(tmp_path, with_reply(reply, "INFO"))
+    result = verify(log, mapping=code)
+    assert (result.exit_code, f"is {reply!r}, is that an error" in str(result)) == (3, True)
+
+
+@pytest.mark.parametrize(("reply", "level", "exit_code"), [("ReadTimeout", "WARN", 0), ("7", "INFO", 1)])
+def test_the_log_level_shows_that_a_result_is_an_error(tmp_path, reply, level, exit_code):
+    log, code, _ = draft(tmp_path, with_reply(reply, level))
+    assert verify(log, mapping=code).exit_code == exit_code, code.read_text()

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from functools import reduce
-from typing import Any, Final
+from itertools import count, zip_longest
+from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qsl, unquote
 
 _NAME_FIELDS: Final = ("key", "name", "field", "Key", "Name")
@@ -23,6 +25,8 @@ _WORD: Final = re.compile(
     rf"""|({_DATE}|{_DURATION}|[^\s|]++)|(?(1)|(?!)))"""
 )
 """An optional name, and then a quoted or bracketed word, a call, a word in parentheses, or a plain word."""
+_REPLY_MARKS: Final = frozenset(("=>", "->", "<-", "<--", "returned", "threw", "raised", "error:"))
+_ELAPSED: Final = re.compile(r"\d[\d.]*+ ?[mnuµ]?s")
 
 
 def split_fields(value: Any) -> dict[Any, Any]:
@@ -55,26 +59,84 @@ def _collect_pairs(items: list[Any]) -> dict[Any, Any]:
     return dict(enumerate(items))
 
 
+class _Word(NamedTuple):
+    """The groups of `_WORD`. Those that did not match are empty."""
+
+    name: str
+    quoted: str
+    bracketed: str
+    callee: str
+    arguments: str
+    parenthesised: str
+    plain: str
+
+
 def _split_words(text: str) -> dict[Any, Any]:
-    words: dict[Any, Any] = {}
-    index = 0
-    for name, quoted, nested, callee, arguments, enclosed, plain in _WORD.findall(text):
-        if callee and not name:
-            parts = _split_arguments(arguments[1:-1])
-            if parts.keys().isdisjoint(words) and (arguments[0] == "(" or "=" in arguments):
-                words |= parts
-                arguments = ""
-        plain = plain or callee + arguments or (enclosed and (f"({enclosed})" if name else enclosed))
-        word = plain or nested or quoted
-        if quoted and "\\" in quoted:
-            with suppress(ValueError):
-                word = json.loads(f'"{quoted}"'.replace("\\x", "\\u00"), strict=False)
-        if name and name not in words:
-            words[name] = word.removesuffix(",") if plain else word
+    fields: dict[Any, Any] = {}
+    positions = count()
+    for word in _name_replies(list(map(_Word._make, _WORD.findall(text)))):
+        if word.name and word.name not in fields:
+            fields[word.name] = _read_value(word)
+        elif word.callee and not word.name:
+            fields[next(positions)], arguments = _split_call(word, fields)
+            fields |= arguments
         else:
-            words[index] = word[1:-1] if nested.startswith("[") and not _is_json(nested) else word
-            index += 1
-    return words
+            fields[next(positions)] = _read_word(word)
+    return fields
+
+
+def _name_replies(words: list[_Word]) -> Iterator[_Word]:
+    """Name the word after a mark such as `=>` by that mark, and a duration after it `duration`.
+
+    Their positions would vary with the number of arguments.
+    """
+    mark, has_reply = "", False
+    for word, following in zip_longest(words, words[1:]):
+        is_last = following is None or following.name or following.callee
+        if not word.name and word.plain in _REPLY_MARKS and not is_last:
+            mark, has_reply = word.plain.removesuffix(":"), True
+            if mark.startswith("<"):  # it also distinguishes a return from an invocation
+                yield word
+        elif mark:
+            yield word._replace(name=mark)
+            mark = ""
+        elif has_reply and not word.name and _ELAPSED.fullmatch(word.plain or word.parenthesised):
+            yield word._replace(name="duration", plain=word.plain or word.parenthesised)
+        else:
+            yield word
+
+
+def _read_value(word: _Word) -> str:
+    """Return the value of a pair. It keeps its brackets and parentheses."""
+    if word.quoted:
+        return _unescape(word.quoted)
+    if word.parenthesised and not word.plain:
+        return f"({word.parenthesised})"
+    return word.bracketed or (word.plain or word.callee + word.arguments).removesuffix(",")
+
+
+def _read_word(word: _Word) -> str:
+    """Return a word without its quotes or parentheses, and without square brackets unless it is JSON."""
+    if word.bracketed.startswith("[") and not _is_json(word.bracketed):
+        return word.bracketed[1:-1]
+    unquoted = word.plain or word.bracketed or word.parenthesised or word.callee + word.arguments
+    return unquoted or _unescape(word.quoted)
+
+
+def _unescape(text: str) -> str:
+    if "\\" in text:
+        with suppress(ValueError):
+            return str(json.loads(f'"{text}"'.replace("\\x", "\\u00"), strict=False))
+    return text
+
+
+def _split_call(word: _Word, taken: Container[Any]) -> tuple[str, dict[str, Any]]:
+    """Return the callee and the arguments of `f(a)` or `F[a=1]`. If a name is taken, it stays one word."""
+    arguments = _split_arguments(word.arguments[1:-1])
+    is_call = word.arguments[0] == "(" or "=" in word.arguments
+    if is_call and not any(name in taken for name in arguments):
+        return word.callee, arguments
+    return word.callee + word.arguments, {}
 
 
 def _split_arguments(text: str) -> dict[str, Any]:

@@ -10,6 +10,7 @@ import re
 from enum import Enum, auto
 from typing import Final
 
+from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
 from dscheck.histories.unused_columns.sample import Sample, group_rows, is_default
 
 
@@ -57,10 +58,6 @@ _TIMES: Final = _split(
 )
 _UNITS: Final = _split("ms us ns s sec sent received")
 _FINE_UNITS: Final = _split("us ns usec nsec micros nanos")
-_MEASURES: Final = _split(
-    "bytes nbytes byte size sz length len kb cpu mem memory retry retries attempt attempts tries"
-    " redirects hops depth inflight"
-)
 _LATENCIES: Final = _split("latency lat duration dur elapsed took rtt ttfb wait pause connect")
 _PLACES: Final = _split(
     "host hostname node server pod container instance machine replica peer upstream backend leader"
@@ -121,7 +118,7 @@ def guess_topic(header: str, sample: Sample) -> Topic:
 
 def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
     if all(any(map(str.isdigit, cell)) for cell in sample.cells):
-        if words & _MEASURES or (words & _FINE_UNITS and _are_measured(sample)):
+        if words & MEASURE_WORDS or (words & _FINE_UNITS and _are_measured(sample)):
             return Topic.MEASURE
         if words & (_LATENCIES | _TIMES) or (words & _UNITS and last in _CONTEXTS | _PLACES):
             if _is_setting(sample):

@@ -86,6 +86,12 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""
 
+_ATTEMPTS: Final = {"retry", "retries", "attempt", "attempts", "tries"}
+SIZE_WORDS: Final = frozenset(("bytes", "nbytes", "byte", "size", "sz", "length", "len", "kb"))
+MEASURE_WORDS: Final = (
+    SIZE_WORDS | {"cpu", "mem", "memory", "redirects", "hops", "depth", "inflight"} | _ATTEMPTS
+)
+"""A header with one of these words names a size, a load or a count of attempts."""
 _DUPLICATES_FIX: Final = "in a mapping, all but the last are called NAME#POSITION: use {mapping=}"
 _TIME_SUFFIX: Final = re.compile("(at|time|timestamp)$")
 """As in `started_at`."""

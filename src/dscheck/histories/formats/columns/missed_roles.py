@@ -16,7 +16,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_fraction
 from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
 from dscheck.histories.formats.columns.functions import MARKERS, returns_value
-from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.formats.columns.mapping import SIZE_WORDS, assign_roles
 from dscheck.histories.formats.columns.row_kinds import RowKind
 from dscheck.histories.formats.columns.statuses import BINARY, lookup_status, split_words
 from dscheck.histories.formats.columns.table import COLUMNS_FIX, Table
@@ -35,7 +35,8 @@ _KEYS: Final = _SCOPES | split_words(
     "key keys pk item name path uri url resource account doc document row record entity obj object reg "
     "register var cell slot address addr location loc lock file sku partition counter set list target"
 )
-_MEASURES: Final = {"size", "bytes", "length", "len", "time", "count", "code", "status", "type", "ms", "at"}
+_ATTRIBUTES: Final = SIZE_WORDS | {"time", "count", "code", "status", "type", "ms", "at"}
+"""These describe a transaction, and do not identify it."""
 _TRANSACTIONS: Final = {"tx", "txn", "trx", "xid", "txid", "xact", "trans", "transaction", "gtid", "uow"}
 _COMPOUND_ARGUMENTS: Final = {
     ArgumentKind.OLD_AND_NEW,
@@ -104,7 +105,7 @@ def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
             _iter_scope_questions(table, unused) if table.has("key") else _iter_key_questions(table, unused)
         )
     for column in () if table.has("transaction") or "transaction" in table.named else unused:
-        if column.names & _TRANSACTIONS and not column.names & _MEASURES:
+        if column.names & _TRANSACTIONS and not column.names & _ATTRIBUTES:
             rows = column.filled & table.calls.mark_named()
             if rows.sum() > count_groups(column.cells.codes[rows]) * (2 if table.has("event") else 1):
                 yield _ask_role(column, "transaction")

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
-from itertools import compress
 from typing import Any, Final
 
 import numpy as np
@@ -17,15 +15,19 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_error, parse_error, parse_status
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.functions import returns_value
-from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, assign_roles
 from dscheck.histories.formats.columns.outcomes import Evidence, SuspectedStatus
 from dscheck.histories.formats.columns.questions import OpenQuestions
 from dscheck.histories.formats.columns.statuses import (
     BINARY,
+    ERROR_TEXT,
+    PLAINLY_MISSING,
     ZEROS,
     Status,
     are_codes,
     classify_code,
+    find_error_texts,
+    find_errors_among_results,
     is_code_header,
     is_timeout_error,
     lookup_declared,
@@ -55,21 +57,11 @@ _QUALIFIED: Final = split_words(
     "code state res result response resp reply return exit http grpc rpc sql txn tx op request is was sc db"
 )
 """Words that suggest an outcome only if the header has no others: `exit_code`, but not `zip_code`."""
-_MEASURES: Final = split_words(
-    "bytes size length len latency duration elapsed rtt ttl ms us ns seconds port attempt attempts retry "
-    "retries zip cpu memory price amount"
-)
-_ERROR_TEXT: Final = re.compile(
-    r"time.?out|timed.?out|deadline|refused|unavailable|exception|error|\bfail(ed|ure)?\b|abort|reject"
-    r"|conflict|roll.{0,3}back|reset by|broken pipe|could ?n.t|cannot|unable to|unreachable"
+_QUANTITIES: Final = MEASURE_WORDS | split_words(
+    "latency duration elapsed rtt ttl ms us ns seconds port zip price amount"
 )
 _HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}
 _MESSAGES: Final = {"message", "msg", "errmsg", "reason", "detail", "details", "description", "cause"}
-_PLAINLY_MISSING: Final = re.compile(r"not.?found|no.?such|not.?exist")
-"""Matches in any column.
-
-Vaguer words, such as a cache's `MISS`, count only in outcome and message columns.
-"""
 _TIMEOUTS: Final = {"timeout", "timedout", "timed"}
 _MAX_UNKNOWN_WORDS: Final = 8
 
@@ -106,7 +98,7 @@ def _is_outcome(table: Table, column: Field) -> bool:
 def _is_measure(column: Field) -> bool:
     """Return whether the header names a quantity, in which 404 is no status: `bytes`, not `retry_status`."""
     names = column.names
-    return bool(names & _MEASURES) and not names & {*_NEUTRAL, "result", "ok", "success", "error", "failed"}
+    return bool(names & _QUANTITIES) and not names & {*_NEUTRAL, "result", "ok", "success", "error", "failed"}
 
 
 def _has_outcome_header(column: Field) -> bool:
@@ -193,7 +185,7 @@ def _make_status_parser(table: Table, column: Field, *, is_named: bool) -> Calla
 
 
 def _parse_status_or_error(word: str) -> Status | None:
-    if not lookup_status(word) and (_ERROR_TEXT.search(word) or is_not_found_error(word)):
+    if not lookup_status(word) and (ERROR_TEXT.search(word) or is_not_found_error(word)):
         return parse_error(word)
     return parse_status(word)
 
@@ -280,12 +272,10 @@ def _iter_errors_in_results(table: Table, statuses: Column) -> Iterator[Column]:
         return
     reads = _mark_successful_reads(table)
     rows = reads & statuses.map(lambda status: status is None, np.bool_)
-    errors = _find_error_texts(results.words.take(rows).distinct) if rows.any() else []
-    if errors and (arguments := table.fields.get("argument") or table.fields.get("value")):
-        cells = arguments.cells.take(~reads).distinct if arguments is results else arguments.cells.distinct
-        written = set(map(normalise_word, cells))
-        errors = [error for error in errors if error not in written]
-    if errors:
+    written: Sequence[Any] = ()
+    if rows.any() and (arguments := table.fields.get("argument") or table.fields.get("value")):
+        written = arguments.cells.take(~reads).distinct if arguments is results else arguments.cells.distinct
+    if errors := find_errors_among_results(results.words.take(rows).distinct if rows.any() else (), written):
         status = SuspectedStatus(results.header, Status.UNKNOWN, is_readable=False)
         rows &= results.words.map(set(errors).__contains__, np.bool_)
         yield combine(lambda marked: status if marked else None, rows)
@@ -306,7 +296,7 @@ def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str,
     """Yield the words of an unused column that may mean something other than success."""
     if not _has_outcome_header(column) and not _are_statuses(column):
         yield from (
-            (word, parse_error(word) or Status.UNKNOWN) for word in _find_error_texts(column.words.distinct)
+            (word, parse_error(word) or Status.UNKNOWN) for word in find_error_texts(column.words.distinct)
         )
         return
     names, words = column.names, column.vocabulary
@@ -321,22 +311,13 @@ def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str,
         if word in BINARY and names & (_POSITIVE | _NEGATIVE):
             is_success = BINARY[word] != bool(names & _NEGATIVE)
             meaning = Status.OK if is_success else Status.REJECTED
-        elif word in successes and not _ERROR_TEXT.search(word):
+        elif word in successes and not ERROR_TEXT.search(word):
             meaning = known or Status.OK
         else:
             is_missing = parse_error(word) is Status.PERHAPS_NOT_FOUND
             meaning = known or (Status.PERHAPS_NOT_FOUND if is_missing else Status.NEGATIVE)
         if meaning is not Status.OK:
             yield word, meaning
-
-
-def _find_error_texts(words: Sequence[str]) -> list[str]:
-    """Return the messages that report an error. Those that differ only in digits are searched once."""
-    shapes = "\0".join(words).translate(dict.fromkeys(b"0123456789")).split("\0")
-    if len(shapes) == len(words):
-        failures = set(filter(_ERROR_TEXT.search, set(shapes)))
-        words = list(compress(words, map(failures.__contains__, shapes)))
-    return list(filter(_ERROR_TEXT.search, words))
 
 
 def _are_statuses(column: Field) -> bool:
@@ -378,6 +359,6 @@ def _explain(names: set[str], is_outcome: bool, cell: Any) -> Status | None:
             return Status.PERHAPS_NOT_FOUND
         return status if status is Status.UNKNOWN else None
     is_about_outcome = is_outcome or names & _MESSAGES
-    if is_not_found_error(word) and (is_about_outcome or _PLAINLY_MISSING.search(word)):
+    if is_not_found_error(word) and (is_about_outcome or PLAINLY_MISSING.search(word)):
         return Status.PERHAPS_NOT_FOUND
     return Status.UNKNOWN if is_timeout_error(word) and (is_about_outcome or not word.isdigit()) else None

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Set
+from collections.abc import Iterable, Sequence, Set
 from enum import Enum
+from itertools import compress
 from typing import Any, Final
 
 from dscheck.histories.not_found import is_not_found_error
@@ -55,6 +56,14 @@ _REJECTION: Final = re.compile(
 """Includes the codes of HTTP, gRPC and SQLSTATE."""
 REFUSED_CONNECTION: Final = re.compile(r"conn(ection)?.?refused|connectexception")
 """The request did not reach the system, unless the client had tried before."""
+ERROR_TEXT: Final = re.compile(
+    r"time.?out|timed.?out|deadline|refused|unavailable|exception|error|(?<![a-z])fail(ed|ure)?\b|\bfatal\b"
+    r"|abort|reject|conflict|roll.{0,3}back|reset by|connection.?reset|broken pipe|could ?n.t|cannot"
+    r"|unable to|unreachable"
+)
+"""A normalised text that matches this may report an error, whatever its column."""
+PLAINLY_MISSING: Final = re.compile(r"not.?found|no.?such|not.?exist")
+"""Matches in any column. Vaguer words, such as a cache's `MISS`, count only in outcomes and messages."""
 _NO_ERROR: Final = {"ok", "no", "f", "success", "00000", "-", "n/a"}
 
 ZEROS: Final = {"0", "00000"}
@@ -69,6 +78,7 @@ _ERRNO: Final = {
     **dict.fromkeys(
         ("4", "5", "32", "104", "110"), Status.UNKNOWN
     ),  # EINTR, EIO, EPIPE, ECONNRESET, ETIMEDOUT
+    **dict.fromkeys(("2006", "2013"), Status.UNKNOWN),  # MySQL's client has lost its connection
 }
 _SQLSTATE: Final = {
     "01": Status.OK,  # a warning
@@ -103,6 +113,25 @@ def lookup_status(word: str) -> Status | None:
     """Return the meaning of a normalised word, or None for an unknown word."""
     status = _MEANINGS.get(word.replace(" ", "_"))
     return status or (_HTTP_CLASSES[word[0]] if _HTTP.fullmatch(word) else None)
+
+
+def find_error_texts(words: Sequence[str]) -> list[str]:
+    """Return the messages that report an error. Those that differ only in digits are searched once."""
+    shapes = "\0".join(words).translate(dict.fromkeys(b"0123456789")).split("\0")
+    if len(shapes) == len(words):
+        failures = set(filter(ERROR_TEXT.search, set(shapes)))
+        words = list(compress(words, map(failures.__contains__, shapes)))
+    return list(filter(ERROR_TEXT.search, words))
+
+
+def find_errors_among_results(results: Sequence[str], written: Iterable[Any]) -> list[str]:
+    """Return the normalised results that look like errors, and that are no value of a write.
+
+    Each is ambiguous: the call failed, or it returned a value that was never written.
+    """
+    errors = find_error_texts(results)
+    values = set(map(normalise_word, written)) if errors else set()
+    return [error for error in errors if error not in values]
 
 
 def is_timeout_error(word: str) -> bool:

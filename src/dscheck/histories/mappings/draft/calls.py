@@ -128,7 +128,7 @@ def _fit_to_store(names: set[str]) -> dict[str, str]:
 
 
 def _guess_events(guesses: Guesses) -> None:
-    """If each operation has two records, find the fields that tell them apart and pair them."""
+    """If each operation has two records, find the fields that distinguish and pair them."""
     candidates = [*guesses.list_free(), *guesses.roles.values()]
     scored = [(score, -len(one.path), one) for one in candidates if (score := _score_event(one, guesses))]
     if not scored:
@@ -137,7 +137,9 @@ def _guess_events(guesses: Guesses) -> None:
     guesses.call_words, guesses.return_words = _split_event_words(event, guesses)
     link = guesses.assign("id", lambda field: _score_link(field, event, guesses))
     if link is None:
-        guesses.questions.append(f"Does {event.name} tell invocations from returns? No field pairs them.")
+        guesses.questions.append(
+            f"Does {event.name} distinguish invocations from returns? No field pairs them."
+        )
         return
     guesses.roles["event"] = event
     guesses.calls = [row for row in guesses.calls if event.texts[row] in guesses.call_words]

@@ -23,6 +23,16 @@ class Condition(NamedTuple):
     result: Field | None
 
 
+class Reply(NamedTuple):
+    """A field of results that holds the errors too."""
+
+    field: Field
+    marker: Field
+    """The field that distinguishes them: a log level, or else the same one."""
+    failures: list[str]
+    """The texts of the marker in the records of errors."""
+
+
 @dataclass
 class Guesses:
     """The meaning of a sample's fields, as far as it has been guessed."""
@@ -47,8 +57,7 @@ class Guesses:
     """By function."""
     results: dict[str, Field] = field(default_factory=dict)
     condition: Condition | None = None
-    reply: Field | None = None
-    """The field of the results, if it holds the errors too."""
+    reply: Reply | None = None
     questions: list[str] = field(default_factory=list)
     unanswered: list[str] = field(default_factory=list)
     """The questions on which the sample has too little evidence for any verdict."""

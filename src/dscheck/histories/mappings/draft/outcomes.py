@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -11,25 +10,28 @@ from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_error
 from dscheck.histories.formats.columns.statuses import (
     BINARY,
+    ERROR_TEXT,
+    PLAINLY_MISSING,
     REFUSED_CONNECTION,
     Status,
     are_codes,
     classify_code,
+    find_errors_among_results,
     is_code_header,
     is_timeout_error,
     lookup_status,
     normalise_word,
+    split_words,
 )
-from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.guesses import Guesses, Reply
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.not_found import is_not_found_error
 from dscheck.specifications.functions import ArgumentKind
 
-_PROBLEM: Final = re.compile(r"time.?out|timed.out|deadline|refused|unavailable|not.?found|reset|fail", re.I)
 _NEVER_APPLIED: Final = ("400", "401", "403", "429")
 """HTTP statuses of requests that were turned away, and say nothing about the data."""
-ERROR_WORDS: Final = ("error", "exception", "timeout", "timed out", "refused", "unavailable")
-"""A result that contains one of these is an error, unless the log writes such values."""
+_ERROR_NAMES: Final = split_words("error err errno exception failure threw thrown raised")
+_LEVELS: Final = split_words("debug info warn warning error")
 _MAX_UNNAMED_WORDS: Final = 5
 _MIN_READS: Final = 8
 """A flag that has one value in this many successful reads may be the outcome."""
@@ -115,23 +117,36 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
 
 
 def _guess_reply(guesses: Guesses) -> None:
-    """Find a field that holds the result of a call, or else its error."""
+    """Find a field that holds the result of a call, or else its error.
 
-    def find_error(field: Field, rows: Sequence[int]) -> str | None:
-        return next((text for text in field.at(rows) if any(map(text.lower().count, ERROR_WORDS))), None)
-
-    arguments = [source for source in guesses.arguments.values() if isinstance(source, Field)]
-    for field in guesses.results.values():
-        if error := find_error(field, guesses.returns):
-            question = f"Is {shorten_input(error)!r} in {field.name} an error, and no value?"
-            rows = zip(guesses.functions, guesses.calls, strict=True)
-            writes = [row for name, row in rows if name in guesses.arguments]
-            if not any(find_error(argument, writes) for argument in arguments):
-                guesses.reply = field
-                guesses.questions.append(question)
-            elif field in arguments:  # a failed write may have its error in place of its value
-                guesses.unanswered.append(question)
+    A text that looks like an error may be a wrong value, so only the log level is evidence.
+    """
+    rows = guesses.returns
+    for field in dict.fromkeys(guesses.results.values()):
+        calls = zip(guesses.functions, guesses.calls, strict=True)
+        written = [
+            source.texts[row]
+            for name, row in calls
+            # a failed write may have its error in place of its value
+            if isinstance(source := guesses.arguments.get(name), Field) and source is not field
+        ]
+        words = [normalise_word(text) for text in field.at(rows)]
+        if errors := set(find_errors_among_results(words, written)):
+            failed = [row for row, word in zip(rows, words, strict=True) if word in errors]
+            level = next((one for one in guesses.list_free() if _is_level_of(one, failed, rows)), None)
+            marker = level or field
+            guesses.reply = Reply(field, marker, sorted(set(marker.at(failed))))
+            listed = shorten_input(", ".join(map(repr, dict.fromkeys(field.at(failed)))))
+            questions = guesses.questions if level else guesses.unanswered
+            questions.append(f"If {field.name} is {listed}, is that an error, and no value?")
             return
+
+
+def _is_level_of(field: Field, failed: Sequence[int], rows: Sequence[int]) -> bool:
+    """Return whether the field is a log level that is above info in the failed records, and in no others."""
+    levels = {row: field.texts[row].lower() for row in rows}
+    raised = [row for row, level in levels.items() if level not in ("debug", "info")]
+    return _LEVELS.issuperset(levels.values()) and raised == failed
 
 
 def _guess_flag(guesses: Guesses) -> None:
@@ -166,7 +181,7 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     is_known = all(statuses.values()) and 4 * successes > len(rows) and not words.keys() <= BINARY.keys()
     if is_known and all(map(str.isdigit, words)):  # a size may be 200 too
         is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
-    if set(words) <= {"info", "warn", "warning", "error", "debug"}:  # a log level
+    if words.keys() <= _LEVELS:
         return ()
     is_named = is_named or ("ok" in words and len(words) <= _MAX_UNNAMED_WORDS)
     is_full = field.share_filled(rows) > 0.5
@@ -175,6 +190,9 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
 
 def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     texts = [text for text in field.at(rows) if text and normalise_word(text) not in ("0", "false")]
-    is_named = field.role == "error" or bool(field.words & {"error", "err", "errno", "exception", "failure"})
-    is_problem = bool(texts) and 2 * len(texts) < len(rows) and all(map(_PROBLEM.search, texts))
+    is_named = field.role == "error" or bool(field.words & _ERROR_NAMES)
+    are_errors = all(
+        ERROR_TEXT.search(text) or PLAINLY_MISSING.search(text) for text in map(str.lower, texts)
+    )
+    is_problem = bool(texts) and 2 * len(texts) < len(rows) and are_errors
     return (is_problem, is_named, len(texts)) if is_problem or (is_named and texts) else ()

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from itertools import product
 from typing import Any, Final
 
+from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
 from dscheck.histories.formats.columns.statuses import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.sample import Field
@@ -15,7 +16,6 @@ from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
 _VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta new")
 _KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition doc pk")
-_SIZE_WORDS: Final = {"bytes", "size", "length", "len", "attempt", "retries", "ttl"}
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
 _REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
@@ -49,8 +49,12 @@ class _Operations:
             and others
             and not field.share_filled(others)
             and not field.is_group
-            and not field.words & _SIZE_WORDS
+            and not _is_measure(field)
         ]
+
+
+def _is_measure(field: Field) -> bool:
+    return bool(field.words & MEASURE_WORDS) or "ttl" in field.words
 
 
 def _returns_value(function: Function) -> bool:
@@ -109,7 +113,7 @@ def _is_determined(field: Field, other: Field, guesses: Guesses) -> bool:
 def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | None]:
     """Return the field of the values that are written, and that of those that are read."""
     writes, reads = operations.writes, operations.reads
-    fields = [field for field in operations.guesses.list_free() if not field.words & _SIZE_WORDS]
+    fields = [field for field in operations.guesses.list_free() if not _is_measure(field)]
     process = operations.guesses.roles.get("process")
     fields = [
         field for field in fields if not (process and _is_determined(field, process, operations.guesses))

@@ -12,8 +12,8 @@ from typing import Any, Final
 from dscheck.common.text import escape_unprintable
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_empty
+from dscheck.histories.formats.columns.statuses import ERROR_TEXT
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
-from dscheck.histories.mappings.draft.outcomes import ERROR_WORDS
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 
@@ -23,7 +23,6 @@ _RESERVED_NAMES: Final = (
     "record function argument result status mapping fields_of parse_value parse read_record"
 )
 _OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
-_PROBLEM: Final = re.compile(r"\b(ERROR|FATAL)\b|(?i:time.?out|timed.out|fail)")
 _HEADER: Final = (
     "# A draft of a mapping, written by dscheck from guesses. Check it before you trust a verdict."
 )
@@ -118,9 +117,8 @@ class _Writer:
                 f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
             )
             yield from ("}", "")
-        if self._guesses.reply:
-            yield from ("", "def find_error(reply):", f"    words = {_quote_all(ERROR_WORDS)}")
-            yield from ("    return reply if any(word in str(reply).lower() for word in words) else None", "")
+        if reply := self._guesses.reply:
+            yield from (f"FAILURES = {_quote_all(reply.failures)}", "")
         if self._nulls:
             yield from ("", "def parse(text):")
             yield from (f"    return None if text in {_quote_all(self._nulls)} else parse_value(text)", "")
@@ -195,9 +193,11 @@ class _Writer:
         operands = (*self._guesses.iter_value_fields(), *filter(None, [self._roles.get("key")]))
         operand = next((one for one in reversed(operands) if one.words and not one.overlaps(field)), None)
         rows = sorted({*range(self._guesses.sample.size)} - {*self._guesses.calls, *self._guesses.returns})
-        texts = (text for one in self._guesses.sample.fields for text in one.at(rows))
+        texts = (text.lower() for one in self._guesses.sample.fields for text in one.at(rows))
         duration = self._roles.get("duration")
-        if any(map(_PROBLEM.search, texts)) or (duration and duration.words and duration.share_filled(rows)):
+        if any(map(ERROR_TEXT.search, texts)) or (
+            duration and duration.words and duration.share_filled(rows)
+        ):
             question = (
                 "Some records without a known function have a duration or an error. Are they operations?"
             )
@@ -230,8 +230,8 @@ class _Writer:
 
     def _list_outcome(self) -> list[str]:
         """Return the keywords of the outcome. One that is false may have failed, or found nothing."""
-        if self._guesses.reply:
-            return [f"error=find_error({self._get(self._guesses.reply)})"]
+        if reply := self._guesses.reply:
+            return [f"error={self._get(reply.field)} if {self._get_text(reply.marker)} in FAILURES else None"]
         if not self._guesses.outcomes:
             return self._list_keywords(("outcome", "error"))
         assignment = f"status = {self._get(self._roles['outcome'])}"
