@@ -13,6 +13,7 @@ from typing import Any, Protocol, Self, TypeAlias, final, type_check_only
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.checker.search.formulas import FormulaQuestion
 from dscheck.histories.function_table import FunctionTable
 
 Buffer: TypeAlias = npt.NDArray[Any] | array[int] | bytes | memoryview
@@ -252,7 +253,9 @@ class LivenessReport:
     stuck: int
     """The number of states that cannot reach the goal."""
     evidence: list[tuple[bool, bool, bool]]
-    """Only if `bounded`: for each property that holds, the fields of `search.vacuity.Evidence`."""
+    """Only if `bounded`: for each fixed form that holds, the fields of `search.vacuity.BoundEvidence`."""
+    formula_evidence: list[tuple[bool, bool, bool]]
+    """For each formula that holds, the fields of `search.formulas.FormulaEvidence`."""
 
 class WorkerLost(Exception):  # noqa: N818
     """A worker has died, and its states are lost."""
@@ -352,7 +355,7 @@ class Search:
         """Run random walks from the initial states. Each walk is determined by its number and the seed."""
     def check_liveness(
         self,
-        properties: list[tuple[int, str]],
+        properties: list[tuple[int, str] | FormulaQuestion],
         fairness: list[int],
         *,
         bounded: bool = False,
@@ -364,7 +367,7 @@ class Search:
         """Check liveness properties on the states that `breadth_first` stored.
 
         Args:
-            properties: The tree and decorator name of each: recoverable, eventually, leads_to, ...
+            properties: Each is a formula, or a tree and its decorator's name: recoverable, leads_to, ...
             fairness: Indexed by tree: 0 for none, 1 for weak, 2 for strong fairness.
             bounded: Also collect `LivenessReport.evidence`.
         """

@@ -16,7 +16,7 @@ from differential.strategies import NEVER, conditions, programs, terms
 from differential.terms import Scope, Truth
 from dscheck import Verdict, action, explore, receive
 from dscheck.checker import notation
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from oracle.liveness import build_graph, verdict
 from sampling import scale_count
 
@@ -66,7 +66,7 @@ def with_property(
 @settings(RELAXED, max_examples=scale_count(400))
 @given(
     programs(),
-    st.sampled_from(LIVENESS),
+    st.sampled_from([kind for kind in LIVENESS if kind != TEMPORAL]),
     terms(Truth, 1) | conditions(),
     terms(Truth, 1),
     FAIRNESS,

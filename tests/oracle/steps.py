@@ -26,6 +26,8 @@ class Step:
     fair_events: frozenset[Hashable] = frozenset()
     """The fairness obligations that it meets: its action and arguments, or the delivery of each message."""
     is_strong: bool = False
+    args: tuple[object, ...] = ()
+    """The arguments of its method, or the node that crashes or restarts."""
 
 
 def steps(state: State) -> Iterator[Step]:
@@ -88,7 +90,7 @@ def run_method(
     name: str, state: State, network: Network, function: Callable[..., object], *args: object
 ) -> Iterator[Step]:
     for outcome in outcomes(state, network, partial(function, state.model, *args)):
-        yield Step(name, outcome.state, outcome.error)
+        yield Step(name, outcome.state, outcome.error, args=args)
 
 
 def can_arrive(state: State, message: Message) -> bool:
@@ -117,9 +119,10 @@ def crashes(state: State) -> Iterator[Step]:
         if is_up(state, node):
             if (spent := spend(state, "crash")) is not None:
                 lost = spent.without_volatile(node)
-                yield Step("crash", lost.updated({up[node]: False}) if up else lost)
+                yield Step("crash", lost.updated({up[node]: False}) if up else lost, args=(node,))
         elif (spent := spend(state, "restart")) is not None:
-            yield Step("restart", spent.updated({up[node]: True}), fair_events=frozenset({("restart", node)}))
+            duties = frozenset({("restart", node)})
+            yield Step("restart", spent.updated({up[node]: True}), fair_events=duties, args=(node,))
 
 
 def losses(state: State) -> Iterator[Step]:

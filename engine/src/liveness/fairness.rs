@@ -84,13 +84,19 @@ impl Region<'_> {
 }
 
 /// A strongly connected component of a region.
-struct Scc<'a> {
+pub struct Scc<'a> {
     region: &'a Region<'a>,
     nodes: &'a [u32],
     component_of: &'a [u32],
 }
 
 impl Scc<'_> {
+    /// Iterates over the steps that stay in the component.
+    pub fn internal_steps(&self) -> impl Iterator<Item = u32> {
+        let steps = self.nodes.iter().flat_map(|&node| self.region.edges(node));
+        steps.filter(|&step| self.has_internal_step(step..step + 1))
+    }
+
     /// Returns whether any of the steps stays in the component.
     fn has_internal_step(&self, mut steps: Range<u32>) -> bool {
         let component = self.component_of[self.nodes[0] as usize];
@@ -144,8 +150,42 @@ impl Scc<'_> {
     }
 }
 
+/// The condition under which a cycle violates a property: a set of eventualities, one bit each, none of which
+/// all of its steps may postpone.
+pub trait Acceptance {
+    /// Returns whether a run that takes all steps of the component forever meets the condition.
+    fn accepts(&self, scc: &Scc) -> bool;
+
+    /// Returns the eventualities that a cycle from this state has yet to meet.
+    fn pending_at(&self, state: u32) -> u32;
+
+    /// Returns the eventualities that a step does not meet.
+    fn postponed_by(&self, step: u32) -> u32;
+}
+
+/// The condition of the fixed forms: the cycle visits a violating state.
+struct VisitsViolation<'a> {
+    graph: &'a StateGraph,
+    property: Formula,
+    labels: &'a Labels,
+}
+
+impl Acceptance for VisitsViolation<'_> {
+    fn accepts(&self, scc: &Scc) -> bool {
+        scc.nodes.iter().any(|&node| self.pending_at(scc.region.states[node as usize]) == 0)
+    }
+
+    fn pending_at(&self, state: u32) -> u32 {
+        u32::from(!self.property.is_violated_by(self.labels, state))
+    }
+
+    fn postponed_by(&self, step: u32) -> u32 {
+        self.pending_at(self.graph.target(step))
+    }
+}
+
 /// After this many counterexamples, the search for a shorter one stops.
-const MAX_LASSOS: usize = 256;
+pub const MAX_LASSOS: usize = 256;
 
 /// Returns a short fair run that violates the property, or `None` if there is none.
 pub fn find_fair_violation(
@@ -157,23 +197,44 @@ pub fn find_fair_violation(
     budget: &Budget,
 ) -> Result<Option<Lasso>, StopReason> {
     let pending = PendingStates::find(graph, levels, property, labels, budget)?;
+    find_fair_lasso(
+        graph,
+        fairness,
+        &pending,
+        &VisitsViolation { graph, property, labels },
+        None,
+        MAX_LASSOS,
+        budget,
+    )
+}
+
+/// Returns a short fair lasso among the pending states whose cycle is accepted, or `best` if that is no
+/// longer. It builds at most `max_lassos` further lassos in search of a shorter one.
+pub fn find_fair_lasso(
+    graph: &StateGraph,
+    fairness: &[Fairness],
+    pending: &PendingStates,
+    acceptance: &impl Acceptance,
+    mut best: Option<Lasso>,
+    max_lassos: usize,
+    budget: &Budget,
+) -> Result<Option<Lasso>, StopReason> {
     let has_strong = fairness.contains(&Fairness::Strong);
     let mut node_of = pending.ranks.clone();
     let mut regions = vec![pending.states.clone()];
-    let (mut best, mut lasso_count): (Option<Lasso>, usize) = (None, 0);
+    let mut lasso_count = 0;
     while let Some(states) = regions.pop() {
         states.iter().enumerate().for_each(|(node, &state)| node_of[state as usize] = node as u32);
         let region = Region { graph, fairness, states: &states, node_of: &node_of };
         let components = Components::find(&region, budget)?;
-        let is_violating = |&node: &u32| property.is_violated_by(labels, states[node as usize]);
         for nodes in nearest_first(&components) {
             let nearest = nodes.iter().map(|&node| pending.ranks[states[node as usize] as usize]).min();
             let distance = pending.distance(nearest.unwrap_or(0));
-            if best.as_ref().is_some_and(|best| best.length <= distance || lasso_count > MAX_LASSOS) {
+            if best.as_ref().is_some_and(|best| best.length <= distance || lasso_count > max_lassos) {
                 break;
             }
             let scc = Scc { region: &region, nodes, component_of: &components.component_of };
-            if !nodes.iter().any(is_violating) || scc.starves_fair_action(budget)? {
+            if !acceptance.accepts(&scc) || scc.starves_fair_action(budget)? {
                 continue;
             }
             let avoided = if has_strong { scc.nodes_to_avoid(budget)? } else { Vec::new() };
@@ -183,8 +244,8 @@ pub fn find_fair_violation(
                     &region,
                     &components.component_of,
                     nodes,
-                    &pending,
-                    is_violating,
+                    pending,
+                    acceptance,
                     budget,
                 )?;
                 best = best.filter(|best| best.length <= candidate.length).or(Some(candidate));

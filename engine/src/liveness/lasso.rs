@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::fairness::{Fairness, Region};
+use super::fairness::{Acceptance, Fairness, Region};
 use super::pending::PendingStates;
 use crate::budget::{Budget, StopReason};
 use crate::components::FilteredGraph;
@@ -27,7 +27,7 @@ pub fn build_lasso(
     component_of: &[u32],
     nodes: &[u32],
     pending: &PendingStates,
-    is_violating: impl Fn(&u32) -> bool,
+    acceptance: &impl Acceptance,
     budget: &Budget,
 ) -> Result<Lasso, StopReason> {
     let rank = |node: u32| pending.ranks[region.states[node as usize] as usize];
@@ -49,7 +49,7 @@ pub fn build_lasso(
         {
             break;
         }
-        let cycle = finder.find_cycle(start, &is_violating, budget)?;
+        let cycle = finder.find_cycle(start, acceptance, budget)?;
         let (start, cycle) = finder.rotate_to_nearest(cycle, start, rank);
         let distance = pending.distance(rank(start));
         if best.as_ref().is_none_or(|&(length, ..)| distance + cycle.len() < length) {
@@ -68,23 +68,23 @@ struct Obligations {
     /// Strongly fair actions that have been enabled and not taken.
     strong: Vec<u32>,
     taken: Vec<u32>,
-    /// Whether the cycle has yet to visit a state that violates the property.
-    needs_violation: bool,
+    /// The eventualities of the acceptance condition that the cycle has yet to meet.
+    eventualities: u32,
 }
 
 impl Obligations {
     fn is_empty(&self) -> bool {
-        self.weak.is_empty() && self.strong.is_empty() && !self.needs_violation
+        self.weak.is_empty() && self.strong.is_empty() && self.eventualities == 0
     }
 
-    fn take(&mut self, tree: u32) {
+    fn take(&mut self, tree: u32, postponed: u32) {
+        self.eventualities &= postponed;
         self.weak.retain(|&action| action != tree);
         self.strong.retain(|&action| action != tree);
         self.taken.push(tree);
     }
 
-    fn visit(&mut self, region: &Region, node: u32, is_violating: bool) {
-        self.needs_violation &= !is_violating;
+    fn visit(&mut self, region: &Region, node: u32) {
         self.weak.retain(|&action| region.fair_actions(node).any(|(tree, _)| tree == action));
         for (tree, _) in
             region.fair_actions(node).filter(|&(tree, _)| region.fairness(tree) == Fairness::Strong)
@@ -96,16 +96,10 @@ impl Obligations {
     }
 
     /// Returns whether taking a step of `tree` to `node` meets an obligation.
-    fn is_advanced_by(
-        &self,
-        region: &Region,
-        tree: u32,
-        node: u32,
-        is_violating: impl Fn(&u32) -> bool,
-    ) -> bool {
+    fn is_advanced_by(&self, region: &Region, tree: u32, node: u32, postponed: u32) -> bool {
         self.weak.contains(&tree)
             || self.strong.contains(&tree)
-            || self.needs_violation && is_violating(&node)
+            || self.eventualities & !postponed != 0
             || self.weak.iter().any(|&action| region.fair_actions(node).all(|(tree, _)| tree != action))
     }
 }
@@ -121,18 +115,19 @@ struct CycleFinder<'a> {
 }
 
 impl CycleFinder<'_> {
-    /// Returns the steps of a fair cycle through `start` that visits a violating state.
+    /// Returns the steps of a fair, accepted cycle through `start`.
     fn find_cycle(
         &mut self,
         start: u32,
-        is_violating: &impl Fn(&u32) -> bool,
+        acceptance: &impl Acceptance,
         budget: &Budget,
     ) -> Result<Vec<u32>, StopReason> {
         let region = self.region;
         let weak = region.fair_actions(start).map(|(tree, _)| tree);
         let weak = weak.filter(|&tree| region.fairness(tree) == Fairness::Weak).collect();
-        let mut obligations = Obligations { weak, needs_violation: true, ..Obligations::default() };
-        obligations.visit(region, start, is_violating(&start));
+        let eventualities = acceptance.pending_at(region.states[start as usize]);
+        let mut obligations = Obligations { weak, eventualities, ..Obligations::default() };
+        obligations.visit(region, start);
         let (mut cycle, mut current) = (Vec::new(), start);
         while !obligations.is_empty() || current != start {
             let is_closing = obligations.is_empty();
@@ -140,13 +135,18 @@ impl CycleFinder<'_> {
                 if is_closing {
                     node == start
                 } else {
-                    obligations.is_advanced_by(region, region.graph.tree(step), node, is_violating)
+                    obligations.is_advanced_by(
+                        region,
+                        region.graph.tree(step),
+                        node,
+                        acceptance.postponed_by(step),
+                    )
                 }
             })?;
             for &step in &path {
                 current = region.node_of[region.graph.target(step) as usize];
-                obligations.take(region.graph.tree(step));
-                obligations.visit(region, current, is_violating(&current));
+                obligations.take(region.graph.tree(step), acceptance.postponed_by(step));
+                obligations.visit(region, current);
             }
             cycle.extend(path);
         }

@@ -4,21 +4,26 @@
 //! * `stuck`: states from which a goal is unreachable;
 //! * `pending`: the states in which a goal is required but not reached yet;
 //! * `fairness`: fair cycles among those states; `lasso`: a short counterexample;
+//! * `automaton`, `product`: any other temporal formula;
 //! * `vacuity`: whether a bounded search exercised a property.
 
+mod automaton;
 mod fairness;
 mod graph;
 mod lasso;
 #[cfg(test)]
 mod oracle_tests;
 mod pending;
+mod product;
 mod stuck;
 mod vacuity;
 
+pub use automaton::{Alphabet, Automaton, Transition};
 pub use fairness::Fairness;
 pub use graph::{Labels, StateGraph};
 pub use lasso::Lasso;
 pub use pending::Formula;
+pub use product::{AcceptedRun, Product};
 pub use stuck::StuckStates;
 pub use vacuity::collect_evidence;
 
@@ -47,6 +52,7 @@ impl Property {
 pub enum Counterexample {
     Stuck(StuckStates),
     Lasso(Lasso),
+    Run(AcceptedRun),
 }
 
 /// Checks one property, given its labels. Returns `None` if it holds. `levels[d]` is the number of states at

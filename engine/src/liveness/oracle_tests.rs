@@ -205,7 +205,7 @@ fn verdicts_match_the_definitions() {
         let result = verdict(Property::Recoverable).expect("no limit was set");
         let result = result.map(|result| match result {
             Counterexample::Stuck(StuckStates(stuck)) => (stuck[0], stuck.len() as u32),
-            Counterexample::Lasso(_) => unreachable!("recoverability has no lasso"),
+            _ => unreachable!("recoverability has no lasso"),
         });
         assert_eq!(
             result,

@@ -5,11 +5,12 @@ use std::time::Instant;
 use pyo3::exceptions::{PyKeyboardInterrupt, PyValueError};
 use pyo3::prelude::*;
 
+use super::formulas::FormulaQuestion;
 use super::interrupts::{Signals, run_with_budget};
 use super::search::{Search, State, StepTuple, step_to_tuple};
-use crate::budget::StopReason;
+use crate::budget::{Budget, StopReason};
 use crate::components::FilteredGraph;
-use crate::liveness::{self, Counterexample, Fairness, Property, StateGraph, StuckStates};
+use crate::liveness::{self, Counterexample, Fairness, Labels, Property, StateGraph, StuckStates};
 use crate::memory::can_map;
 use crate::search::{SearchError, SearchOptions, build_state_graph};
 
@@ -27,8 +28,10 @@ pub struct LivenessReport {
     cycle: Option<Vec<StepTuple>>,
     /// The number of states that cannot reach the goal.
     stuck: u64,
-    /// Only if `bounded`: for each property that holds, the fields of its `Evidence`.
+    /// Only if `bounded`: for each property of a fixed form that holds, the fields of its `Evidence`.
     evidence: Vec<(bool, bool, bool)>,
+    /// For each formula that holds, the fields of its `FormulaEvidence`.
+    formula_evidence: Vec<(bool, bool, bool)>,
 }
 
 impl LivenessReport {
@@ -54,6 +57,14 @@ impl LivenessReport {
                     .sum();
                 (vec![stuck[0]], None)
             }
+            Counterexample::Run(run) => {
+                let mut trace = space.trace_along(&[run.start]);
+                trace.extend(space.trace_from(run.start, &run.stem));
+                let cycle = space.trace_from(run.stem.last().map_or(run.start, |step| step.1), &run.cycle);
+                self.trace = trace.into_iter().map(step_to_tuple).collect();
+                self.cycle = Some(cycle.into_iter().map(step_to_tuple).collect());
+                return;
+            }
             Counterexample::Lasso(lasso) => {
                 let steps: Vec<_> =
                     lasso.cycle.iter().map(|&step| (graph.tree(step), graph.target(step))).collect();
@@ -75,26 +86,84 @@ fn to_local_ids(states: &[u64]) -> Vec<u32> {
 /// Estimated memory use of the SCC and cycle searches.
 const BYTES_PER_STATE: u64 = 48;
 
-fn parse_property(name: &str) -> PyResult<Property> {
-    Property::from_name(name).ok_or_else(|| PyValueError::new_err(format!("there is no property {name:?}")))
+/// A property to check.
+#[derive(FromPyObject)]
+pub enum Question {
+    /// The tree and the decorator's name of a fixed form.
+    Fixed(u32, #[pyo3(from_py_with = parse_property)] Property),
+    Formula(FormulaQuestion),
+}
+
+fn parse_property(name: &Bound<'_, PyAny>) -> PyResult<Property> {
+    let name: String = name.extract()?;
+    Property::from_name(&name).ok_or_else(|| PyValueError::new_err(format!("there is no property {name:?}")))
+}
+
+impl Question {
+    /// Returns the trees whose labels it needs.
+    fn trees(&self) -> Vec<u32> {
+        match self {
+            Question::Fixed(tree, _) => vec![*tree],
+            Question::Formula(formula) => formula.trees().collect(),
+        }
+    }
+}
+
+/// What the checks of all properties share.
+struct Checks<'a> {
+    graph: &'a StateGraph,
+    fairness: &'a [Fairness],
+    levels: &'a [u32],
+    bounded: bool,
+    has_fair_run: Option<bool>,
+    report: LivenessReport,
+}
+
+impl Checks<'_> {
+    /// Checks a property, given the labels of its trees. If it holds, adds its evidence to the report.
+    fn check(
+        &mut self,
+        question: &Question,
+        labels: &[Labels],
+        budget: &Budget,
+    ) -> Result<Option<Counterexample>, StopReason> {
+        let (graph, fairness, levels) = (self.graph, self.fairness, self.levels);
+        if !can_map(BYTES_PER_STATE * graph.len() as u64) {
+            return Err(StopReason::Memory);
+        }
+        let kind = match question {
+            Question::Fixed(_, kind) => *kind,
+            Question::Formula(formula) => {
+                let evidence = &mut self.report.formula_evidence;
+                let run = formula.check(graph, fairness, levels[0], labels, evidence, budget)?;
+                return Ok(run.map(Counterexample::Run));
+            }
+        };
+        let counterexample = liveness::check_property(graph, fairness, levels, kind, &labels[0], budget)?;
+        if self.bounded && counterexample.is_none() {
+            let (property, has_fair_run) = ((kind, &labels[0]), &mut self.has_fair_run);
+            let result = liveness::collect_evidence(graph, fairness, levels, property, has_fair_run, budget)?;
+            self.report.evidence.push((result.has_goal, result.has_trigger, result.has_witness));
+        }
+        Ok(counterexample)
+    }
 }
 
 /// Checks liveness properties in order, up to the first violation.
 ///
-/// `properties` gives the tree and kind of each. `fairness` is indexed by tree: 0 none, 1 weak, 2 strong.
+/// `fairness` is indexed by tree: 0 none, 1 weak, 2 strong.
 /// With `bounded`, it also collects evidence that the properties do not hold vacuously.
 pub fn check(
     search: &Search,
     py: Python<'_>,
-    properties: &[(u32, String)],
+    properties: &[Question],
     fairness: &[u32],
     bounded: bool,
     options: SearchOptions,
     reporting: (Option<Py<PyAny>>, f64),
 ) -> PyResult<LivenessReport> {
-    let kinds = properties.iter().map(|(_, kind)| parse_property(kind)).collect::<PyResult<Vec<_>>>()?;
     let fairness: Vec<_> = fairness.iter().map(|&number| Fairness::from_number(number)).collect();
-    let trees: Vec<u32> = properties.iter().map(|&(tree, _)| tree).collect();
+    let trees: Vec<u32> = properties.iter().flat_map(Question::trees).collect();
     let (deadline, memory) = (options.limits.deadline, options.limits.memory);
     let output = search.in_session(py, options, reporting, |session, search| {
         let search =
@@ -112,29 +181,19 @@ pub fn check(
         Err(stop) => return Ok(LivenessReport { stop: stop.name(), ..LivenessReport::default() }),
     };
     let signals = Signals::default();
-    let mut report = LivenessReport { stop: "exhausted", ..LivenessReport::default() };
-    let mut has_fair_run = None;
-    for (&kind, labels) in kinds.iter().zip(&labels) {
+    let report = LivenessReport { stop: "exhausted", ..LivenessReport::default() };
+    let mut checks =
+        Checks { graph: &graph, fairness: &fairness, levels: &levels, bounded, has_fair_run: None, report };
+    let mut later_labels = &labels[..];
+    for question in properties {
+        let labels;
+        (labels, later_labels) = later_labels.split_at(question.trees().len());
         let seconds_left =
             deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()).as_secs_f64());
         let result = run_with_budget(py, &signals, (seconds_left, memory), |budget| {
-            if !can_map(BYTES_PER_STATE * graph.len() as u64) {
-                return Err(StopReason::Memory);
-            }
-            let counterexample = liveness::check_property(&graph, &fairness, &levels, kind, labels, budget)?;
-            if bounded && counterexample.is_none() {
-                let result = liveness::collect_evidence(
-                    &graph,
-                    &fairness,
-                    &levels,
-                    (kind, labels),
-                    &mut has_fair_run,
-                    budget,
-                )?;
-                report.evidence.push((result.has_goal, result.has_trigger, result.has_witness));
-            }
-            Ok(counterexample)
+            checks.check(question, labels, budget)
         });
+        let report = &mut checks.report;
         match result {
             Ok(None) => report.holding_count += 1,
             Ok(Some(counterexample)) => {
@@ -150,5 +209,5 @@ pub fn check(
             }
         }
     }
-    report.check_signals(py, &signals)
+    checks.report.check_signals(py, &signals)
 }

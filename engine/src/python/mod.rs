@@ -2,6 +2,7 @@
 
 mod cluster;
 mod direct;
+mod formulas;
 mod histories;
 mod host;
 mod interrupts;

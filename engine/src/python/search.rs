@@ -315,7 +315,7 @@ impl Search {
     fn check_liveness(
         &self,
         py: Python<'_>,
-        properties: Vec<(u32, String)>,
+        properties: Vec<liveness::Question>,
         fairness: Vec<u32>,
         bounded: bool,
         seconds: Option<f64>,

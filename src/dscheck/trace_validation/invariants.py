@@ -33,7 +33,7 @@ class Invariants:
 
     def __init__(self, context: Context, names: Collection[str]) -> None:
         self._context = context
-        selected = [one for one in predicate_instances(context.model) if one.name in names]
+        selected = list(predicate_instances(context.model, names))
         self._of_steps = [one for one in selected if one.kind == "every_step"]
         self._of_states = [one for one in selected if one.kind != "every_step"]
         self._of_states += monitor_instances(context.monitored)

@@ -8,11 +8,13 @@
 #   setup.py       runs a model's `setup` to find its nodes and initial states
 #   layout.py      all places of the state, in canonical order
 #   behaviour.py   actions, handlers and properties, with the ranges of their parameters (quantifiers.py)
+#   formulas.py    temporal formulas, which formula_building.py gets from a @temporal method
 #   revisions.py   former revisions of catalogue models, also for their subclasses (inheritance.py)
 #   values.py      validity, equality and canonical order of values
 
 from dscheck.checker.notation.actions import action, choose, receive, require
 from dscheck.checker.notation.counters import Counter, counter
+from dscheck.checker.notation.formulas import Formula, all_of, any_of, enabled, implies, now, taken, until
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
@@ -37,6 +39,7 @@ from dscheck.checker.notation.properties import (
     refines,
     sequentially_consistent,
     sometimes,
+    temporal,
 )
 from dscheck.checker.notation.tables import each
 from dscheck.checker.notation.variables import durable, var, volatile
@@ -46,13 +49,16 @@ from dscheck.common import aliases
 __all__ = [
     "Count",
     "Counter",
+    "Formula",
     "Message",
     "Model",
     "Node",
     "abandon",
     "action",
+    "all_of",
     "always",
     "always_eventually",
+    "any_of",
     "before",
     "bound",
     "budget",
@@ -61,16 +67,19 @@ __all__ = [
     "counter",
     "durable",
     "each",
+    "enabled",
     "ends",
     "eventually",
     "eventually_always",
     "every_step",
     "fail",
+    "implies",
     "invoke",
     "leads_to",
     "lemma",
     "linearizable",
     "mutant",
+    "now",
     "param",
     "receive",
     "recoverable",
@@ -79,6 +88,9 @@ __all__ = [
     "respond",
     "sequentially_consistent",
     "sometimes",
+    "taken",
+    "temporal",
+    "until",
     "var",
     "view",
     "volatile",

@@ -70,6 +70,11 @@ class Behaviour:
             classes += [subclass for subclass in cls.__subclasses__() if subclass not in classes]
         return classes
 
+    def list_receivers(self, name: str) -> list[Node]:
+        """Return the nodes at which a handler may receive."""
+        classes = tuple(node for (_, node), handler in self._handlers.items() if handler.name == name)
+        return [node for node in self._layout.nodes if isinstance(node, classes)]
+
     def handler(self, message: Message) -> Declared:
         """Return the handler for the most specific message class and, among those, destination class."""
         if (declared := self._handlers.get((type(message), type(message.dst)))) is not None:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast, overload
 
+from dscheck.checker.notation.closures import needs_arguments
 from dscheck.checker.notation.conditions import describe_value, to_bool
+from dscheck.checker.notation.formulas import Formula, FormulaScope, Operand, combine
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.marks import Declared, declared_in, mark
 from dscheck.checker.notation.pinned import PinnedCounterexample
-from dscheck.checker.notation.run import Collection, Disabled, Place, Run, require_run
+from dscheck.checker.notation.run import Collection, Disabled, Place, Run, current_run, require_run
 from dscheck.common.errors import ModelError, user_code
 from dscheck.specifications.specification import Specification
 
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Property = TypeVar("Property", bound=Callable[..., bool])
 Response = TypeVar("Response", bound=Callable[..., tuple[bool, bool]])
+Temporal = TypeVar("Temporal", bound=Callable[..., Formula | bool])
 Abstraction = TypeVar("Abstraction", bound=Callable[..., None])
 Operations = TypeVar("Operations", bound=Callable[..., None])
 M = TypeVar("M", bound="Model")
@@ -28,7 +31,8 @@ Params = Mapping[str, Any]
 
 MONITORED = ("linearizable", "sequentially_consistent")
 """The kinds of properties that a monitor checks on the recorded client operations."""
-LIVENESS = ("recoverable", "eventually", "leads_to", "always_eventually", "eventually_always")
+TEMPORAL = "temporal"
+LIVENESS = ("recoverable", "eventually", "leads_to", "always_eventually", "eventually_always", TEMPORAL)
 PROPERTIES = ("always", "every_step", "sometimes", "refines", *MONITORED, *LIVENESS)
 """All kinds of properties: safety, reachability and liveness."""
 SAFETY = ("always", "every_step", "refines", *MONITORED)
@@ -42,12 +46,37 @@ SELECTABLE = (*PROPERTIES, COUNTED, *LEMMAS)
 _CHANGE_ADVICE = "change it in a method marked @action or @receive, or compute with a local variable"
 
 
-def always(function: Property) -> Property:
+def _is_operand(value: Any) -> bool:
+    """Return whether `always` or the like is called as an operator of a formula, and not as a decorator."""
+    run = current_run()
+    if isinstance(value, Formula) or isinstance(run, FormulaScope):
+        return True
+    return run is not None and not (callable(value) and needs_arguments(value))
+
+
+def temporal(function: Temporal) -> Temporal:
+    """Mark a property whose method returns a formula of linear temporal logic, for every fair run.
+
+    The method runs once for each combination of its arguments, and reads variables only inside lambdas:
+    ``return always(implies(lambda: j.started, eventually(lambda: j.done)))``.
+    """
+    return mark(function, TEMPORAL)
+
+
+@overload
+def always(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+@overload
+def always(function: Property) -> Property: ...
+def always(function: Any) -> Any:
     """Mark an invariant: it must return True in every reachable state, for all its arguments. (TLA+: [].)
 
     As for all properties, the annotations of the method's parameters give their ranges. The method must
     return a bool and change nothing; otherwise the check raises ModelError.
+
+    In a @temporal method, `always(f)` is the formula that `f` holds now and at all later positions.
     """
+    if _is_operand(function):
+        return combine("always", "always(...)", function)
     return mark(function, "always")
 
 
@@ -102,26 +131,62 @@ def recoverable(function: Property) -> Property:
     return mark(function, "recoverable")
 
 
-def eventually(function: Property) -> Property:
-    """Mark a liveness property: every fair run reaches a state where it holds. (TLA+: <>.)"""
+@overload
+def eventually(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+@overload
+def eventually(function: Property) -> Property: ...
+def eventually(function: Any) -> Any:
+    """Mark a liveness property: every fair run reaches a state where it holds. (TLA+: <>.)
+
+    In a @temporal method, `eventually(f)` is the formula that `f` holds now or later.
+    """
+    if _is_operand(function):
+        return combine("eventually", "eventually(...)", function)
     return mark(function, "eventually")
 
 
-def leads_to(function: Response) -> Response:
+@overload
+def leads_to(function: Response) -> Response: ...
+@overload
+def leads_to(function: Operand, goal: Operand) -> Formula: ...
+def leads_to(function: Any, goal: Any = None) -> Any:
     """Mark a liveness property whose method returns two conditions. (TLA+: ~>.)
 
     In every fair run, whenever the first holds, the second holds in that state or a later one.
+
+    In a @temporal method, `leads_to(f, g)` is the formula `always(implies(f, eventually(g)))`.
     """
-    return mark(function, "leads_to")
+    if goal is None and not _is_operand(function):
+        return mark(function, "leads_to")
+    caller = "leads_to(...)"
+    return always(combine("implies", caller, function, combine("eventually", caller, goal)))
 
 
-def always_eventually(function: Property) -> Property:
-    """Mark a liveness property: in every fair run, it holds infinitely often. (TLA+: []<>.)"""
+@overload
+def always_eventually(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+@overload
+def always_eventually(function: Property) -> Property: ...
+def always_eventually(function: Any) -> Any:
+    """Mark a liveness property: in every fair run, it holds infinitely often. (TLA+: []<>.)
+
+    In a @temporal method, `always_eventually(f)` is the formula `always(eventually(f))`.
+    """
+    if _is_operand(function):
+        return always(combine("eventually", "always_eventually(...)", function))
     return mark(function, "always_eventually")
 
 
-def eventually_always(function: Property) -> Property:
-    """Mark a liveness property: in every fair run, it holds forever from some point on. (TLA+: <>[].)"""
+@overload
+def eventually_always(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+@overload
+def eventually_always(function: Property) -> Property: ...
+def eventually_always(function: Any) -> Any:
+    """Mark a liveness property: in every fair run, it holds forever from some point on. (TLA+: <>[].)
+
+    In a @temporal method, `eventually_always(f)` is the formula `eventually(always(f))`.
+    """
+    if _is_operand(function):
+        return eventually(combine("always", "eventually_always(...)", function))
     return mark(function, "eventually_always")
 
 

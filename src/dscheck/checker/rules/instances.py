@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.formula_building import build_formula, evaluate_condition
+from dscheck.checker.notation.formulas import Condition, Formula
 from dscheck.checker.notation.in_flight import InFlight
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, evaluate_property
+from dscheck.checker.notation.properties import (
+    COUNTED,
+    LEMMAS,
+    LIVENESS,
+    MONITORED,
+    TEMPORAL,
+    evaluate_property,
+)
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules import faults
@@ -26,7 +35,20 @@ if TYPE_CHECKING:
 
 STEPS = ("action", "receive", "fault")
 """The kinds that change the state."""
-PREDICATES = ("always", "every_step", "sometimes", COUNTED, "bound", "ends", *LEMMAS, *MONITORED, *LIVENESS)
+CONDITION = "atom"
+"""The kind of a state predicate within the formula of a @temporal property."""
+PREDICATES = (
+    "always",
+    "every_step",
+    "sometimes",
+    COUNTED,
+    "bound",
+    "ends",
+    *LEMMAS,
+    *MONITORED,
+    *LIVENESS,
+    CONDITION,
+)
 """The kinds that only read the state."""
 CONTINUATION = "onward"
 """The kind of a tree that continues a step property in the other of its two states."""
@@ -61,6 +83,8 @@ class Instance:
     """For a step property: the observations of both states so far."""
     repeats_steps: bool = False
     """Whether its steps are all steps of another instance too, and it exists only to make them fair."""
+    formula: Formula | None = field(default=None, compare=False)
+    """For a @temporal property, its formula; for a CONDITION, that part of it."""
 
     def label(self, delivered: Message | None = None) -> str:
         """Format it as in traces: `on_vote(s2) Vote(term=1, granted=True) s1->s2`.
@@ -215,16 +239,29 @@ def _peek(run: TrackedRun, delivery: Delivery) -> Message:
 # -- predicates
 
 
-def predicate_instances(model: Model) -> Iterator[Instance]:
+def predicate_instances(model: Model, selected: Collection[str]) -> Iterator[Instance]:
     """Yield the instances that are evaluated on every state or step: properties, @bound and @ends."""
     for kind in PREDICATES:
         for declared in model.declared(kind) if kind not in MONITORED else ():
-            for args in model.instances_of(declared):
+            for args in model.instances_of(declared) if declared.name in selected else ():
+                if kind == TEMPORAL:
+                    yield from _formula_instances(model, declared, args)
+                    continue
                 evaluate = partial(_evaluate, model=model, declared=declared, args=args)
                 observations = StepObservations() if kind == "every_step" else None
                 yield Instance(
                     kind, declared.name, args, declared.function, evaluate, step_observations=observations
                 )
+
+
+def _formula_instances(model: Model, declared: Declared, args: tuple[Any, ...]) -> Iterator[Instance]:
+    """Yield the instance of a @temporal property, which has no value in a state, and then its conditions."""
+    formula = build_formula(declared, model, args)
+    yield Instance(TEMPORAL, declared.name, args, declared.function, lambda _: True, formula=formula)
+    for atom in dict.fromkeys(formula.atoms()):
+        if isinstance(atom, Condition):
+            evaluate = partial(_evaluate_condition, declared=declared, condition=atom)
+            yield Instance(CONDITION, declared.name, args, declared.function, evaluate, formula=atom)
 
 
 def monitor_instances(monitored: Iterable[MonitoredProperty]) -> Iterator[Instance]:
@@ -249,6 +286,10 @@ def mapping_instances(model: Model, declared: Declared, spec: Model) -> Iterator
 
 def _evaluate(run: TrackedRun, model: Model, declared: Declared, args: tuple[Any, ...]) -> int:
     return evaluate_property(declared, model, args)
+
+
+def _evaluate_condition(run: TrackedRun, declared: Declared, condition: Condition) -> bool:
+    return evaluate_condition(declared, condition)
 
 
 def _assign(run: TrackedRun, model: Model, declared: Declared, spec: Model, args: tuple[Any, ...]) -> None:

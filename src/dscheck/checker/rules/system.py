@@ -21,6 +21,7 @@ from dscheck.checker.rules.encoding import Encoding, StateView
 from dscheck.checker.rules.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
 from dscheck.checker.rules.hidden_state import audit, describe_divergence, hidden_state_error
 from dscheck.checker.rules.instances import (
+    CONDITION,
     CONTINUATION,
     PREDICATES,
     STEPS,
@@ -56,7 +57,7 @@ if TYPE_CHECKING:
 _TREE_KINDS = {
     **dict.fromkeys(STEPS, "step"),
     **dict.fromkeys((*LEMMAS, *MONITORED), "always"),
-    **dict.fromkeys(LIVENESS, "live"),
+    **dict.fromkeys((*LIVENESS, CONDITION), "live"),
     "every_step": "across",
     CONTINUATION: "onward",
     "refines": "map",
@@ -117,7 +118,7 @@ class System:
         self._add(fixed_steps(model))
         for start in model.layout.starts:
             self.register_messages(start.sent)
-        self._add(predicate for predicate in predicate_instances(model) if predicate.name in selected)
+        self._add(predicate_instances(model, selected))
         self._add(monitor_instances(monitored))
         for declared in model.declared("refines"):
             if declared.name in selected:

@@ -23,6 +23,7 @@ from dscheck.checker.search.checkpoint import (
 )
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.coverage import Goal, collect_goals, count_actions, measure_coverage
+from dscheck.checker.search.formulas import check_formula_sizes
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.growth import find_growing
 from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
@@ -137,6 +138,7 @@ class Exploration:
             with enforce_limits(self._seconds, self._request.memory) as enforced:
                 self._budget.watchdog = enforced.watchdog
                 self._reset_system()
+                check_formula_sizes(self._system)
                 self._reduction = SymmetryReduction(self._system, self._request)
                 self._reduction.can_pause = self._checkpoint is None and self._pool is None
                 if self._checkpoint is not None:
@@ -240,7 +242,7 @@ class Exploration:
             )
         if liveness.stop == "exhausted" and report.stop == "depth":
             reason = f"a counterexample may be longer than depth {report.depth}"
-            liveness = replace(liveness, untested=dict.fromkeys(names, reason))
+            liveness = replace(liveness, untested=dict.fromkeys(names, reason), vacuous={})
         return replace(liveness, stop=report.stop) if liveness.stop == "exhausted" else liveness
 
     def _audit_view(self, report: Report | SymbolicReport, liveness: LivenessResult | None) -> None:
@@ -314,7 +316,7 @@ class Exploration:
             actions=count_actions(system, report.taken),
             properties=properties,
             goals=goals,
-            vacuous=find_vacuous(system, properties, report.ended if request.deadlock else None),
+            vacuous=find_vacuous(system, properties, report.ended if request.deadlock else None, liveness),
             growing=self._find_growing(report) if is_incomplete else (),
             unchecked_liveness=unchecked,
             undecided={} if liveness is None else liveness.untested,

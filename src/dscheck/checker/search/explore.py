@@ -18,6 +18,7 @@ from dscheck.checker.search.checkpoint import (
     open_checkpoint,
 )
 from dscheck.checker.search.exploration import Exploration, Progress
+from dscheck.checker.search.formulas import fit_engine_to_formulas
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.race import race
@@ -154,6 +155,7 @@ def explore(
         strict=strict,
     )
     request = resolve_engine(model, request, has_checkpoint=checkpoint is not None)
+    request = fit_engine_to_formulas(model, request)
     opener = None if checkpoint is None else partial(open_checkpoint, Path(checkpoint), checkpoint_interval)
     with connected(cluster) as machines, collect_garbage_rarely():
         pool, threads = (WorkerPool(machines, workers, memory), None) if machines else (None, workers)

@@ -9,15 +9,21 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.search.formulas import (
+    FormulaEvidence,
+    build_question,
+    find_untested_formulas,
+    find_vacuous_formulas,
+)
 from dscheck.checker.search.vacuity import BoundEvidence, find_untested
 from dscheck.checker.search.view import confirm_path
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.liveness import explain_liveness
 
 if TYPE_CHECKING:
-    from dscheck._engine import Search
+    from dscheck._engine import LivenessReport, Search
     from dscheck.checker.rules.system import System
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
@@ -44,6 +50,8 @@ class LivenessResult:
     """The properties that a depth or a @bound leaves undecided, each with the reason."""
     unconfirmed: str = ""
     """The property whose counterexample exists only under the @view."""
+    vacuous: Mapping[str, str] = field(default_factory=dict)
+    """The formulas that apply to no fair run, each with the reason."""
 
 
 def list_liveness_properties(system: System) -> tuple[str, ...]:
@@ -66,8 +74,9 @@ def check_liveness(
     trees = system.trees(*LIVENESS)
     if system.trees(*NEED_FAIRNESS):
         system.add_batch_fairness()
+    formulas = {tree: build_question(system, tree, bounded=bounded) for tree in system.trees(TEMPORAL)}
     report = search.check_liveness(
-        [(tree, system.instances[tree].kind) for tree in trees],
+        [formulas.get(tree) or (tree, system.instances[tree].kind) for tree in trees],
         [instance.fairness for instance in system.instances],
         bounded=bounded,
         seconds=seconds,
@@ -76,9 +85,11 @@ def check_liveness(
     )
     unchecked = tuple(dict.fromkeys(system.instances[tree].name for tree in trees[report.holding_count :]))
     if not report.trace:
-        evidence = {tree: BoundEvidence(*flags) for tree, flags in zip(trees, report.evidence, strict=False)}
-        reasons = {} if report.holding_count < len(trees) else find_untested(system, evidence)
-        return LivenessResult(report.stop, unchecked, untested=reasons)
+        return (
+            LivenessResult(report.stop, unchecked)
+            if unchecked
+            else _summarize(system, report, bounded=bounded)
+        )
     path, loop = report.trace, None
     if report.cycle is not None:
         path, loop = [*path, *report.cycle], len(path) - 1
@@ -94,3 +105,17 @@ def check_liveness(
         trace,
         report.stuck,
     )
+
+
+def _summarize(system: System, report: LivenessReport, *, bounded: bool) -> LivenessResult:
+    """Return the result of a finished check that has found no violation."""
+    of_formulas = {
+        tree: FormulaEvidence(*flags)
+        for tree, flags in zip(system.trees(TEMPORAL), report.formula_evidence, strict=True)
+    }
+    if not bounded:
+        return LivenessResult(report.stop, (), vacuous=find_vacuous_formulas(system, of_formulas))
+    fixed = [tree for tree in system.trees(*LIVENESS) if tree not in of_formulas]
+    evidence = {tree: BoundEvidence(*flags) for tree, flags in zip(fixed, report.evidence, strict=True)}
+    untested = find_untested(system, evidence) | find_untested_formulas(system, of_formulas)
+    return LivenessResult(report.stop, (), untested=untested)

@@ -6,11 +6,14 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.formulas import StepTest
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
+    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.system import System
+    from dscheck.checker.search.liveness import LivenessResult
 
 EMPTY_RANGE: Final = "its parameters have an empty range"
 NO_OPERATION: Final = "no operation was recorded"
@@ -45,10 +48,14 @@ def _locate(method: Declared) -> tuple[str, int]:
 
 
 def find_vacuous(
-    system: System, properties: Collection[CheckedProperty], terminal_states: int | None
+    system: System,
+    properties: Collection[CheckedProperty],
+    terminal_states: int | None,
+    liveness: LivenessResult | None,
 ) -> tuple[tuple[str, str], ...]:
     """Return (name, reason) for each property that could not fail, and each @ends that was never needed."""
     reasons = {checked.name: _explain_vacuity(system, checked) for checked in properties}
+    reasons |= {} if liveness is None else liveness.vacuous
     if terminal_states == 0:  # a constant @ends only states that there should be no terminal state
         ends = (system.instances[tree].name for tree in system.trees("ends") if _reads_state(system, [tree]))
         reasons |= dict.fromkeys(ends, "there is no terminal state")
@@ -68,10 +75,17 @@ def _explain_vacuity(system: System, checked: CheckedProperty) -> str:
         return "" if any(len(monitor.values) > 1 for monitor in monitors) else NO_OPERATION
     if checked.kind == "leads_to" and not _has_trigger(system, trees):
         return "its trigger (the first condition) never holds"
-    if _reads_state(system, trees):
+    if _reads_state(system, trees) or any(_tests_steps(system.instances[tree]) for tree in trees):
         return ""
     is_mapping = checked.kind == "refines"
     return "all states map to the same abstract state" if is_mapping else "it reads no variable"
+
+
+def _tests_steps(instance: Instance) -> bool:
+    """Return whether an instance is a formula with `enabled(...)` or `taken(...)`."""
+    return instance.formula is not None and any(
+        isinstance(atom, StepTest) for atom in instance.formula.atoms()
+    )
 
 
 def _has_trigger(system: System, trees: Sequence[int]) -> bool:

@@ -12,11 +12,14 @@ import inspect
 import linecache
 import sys
 import textwrap
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any
 
+from dscheck.checker.notation.closures import list_captured
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.finding import Bindings, Reason
 from dscheck.common.errors import ControlFlow
@@ -50,6 +53,58 @@ def explain_guard(frame: FrameType, line: int) -> tuple[Reason, ...]:
     except (Exception, ControlFlow):  # as for properties; evaluating the condition again may fail a guard too
         pass
     return ()
+
+
+def describe_condition(function: Callable[[], Any]) -> str:
+    """Return the body of a lambda, or else the name of a function."""
+    if (body := _find_lambda_body(function)) is not None:
+        return " ".join((ast.get_source_segment(*body) or ast.unparse(body[1])).split())
+    name = getattr(function, "__name__", type(function).__name__)
+    return f"the lambda in line {function.__code__.co_firstlineno}" if name == "<lambda>" else name
+
+
+def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindings:
+    """Return the nodes that a condition captures, and the operands that give it this value in the state."""
+    captured = list_captured(function)
+    values = {name: format_value(node) for name, node in captured.items() if isinstance(node, Node)}
+    reasons: Iterable[Reason] = ()
+    with suppress(Exception):  # as in `explain`
+        if (found := _find_lambda_body(function)) is not None:
+            source, body = found
+            defaults = {name: one.default for name, one in inspect.signature(function).parameters.items()}
+            explainer = _Explainer(source, {**function.__globals__, **captured, **defaults})
+            reasons = list(explainer.explain_true(body, body) if value else explainer.explain_false(body))
+        elif not value:
+            reasons = explain(function)
+    values.update(pair for reason in reasons for pair in reason.values)
+    return tuple(values.items())[:MAX_LISTED_VALUES]
+
+
+def _find_lambda_body(function: Callable[[], Any]) -> tuple[str, ast.expr] | None:
+    """Return the source of a lambda's file, and the lambda's body in it."""
+    if not inspect.isfunction(function) or function.__name__ != "<lambda>":
+        return None
+    code = function.__code__
+    source = "".join(linecache.getlines(code.co_filename, function.__globals__))
+    starts = [(line, column) for line, _, column, end in code.co_positions() if line and end]
+    enclosing = [
+        node
+        for node in _list_lambdas(source)
+        if node.lineno == code.co_firstlineno
+        and all(
+            (node.lineno, node.col_offset) <= at < (node.end_lineno, node.end_col_offset) for at in starts
+        )
+    ]
+    return (source, enclosing[-1].body) if enclosing and starts else None
+
+
+@lru_cache(maxsize=1)
+def _list_lambdas(source: str) -> list[ast.Lambda]:
+    """Return the lambdas of a file, outer ones first."""
+    try:
+        return [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Lambda)]
+    except SyntaxError:  # the file has changed
+        return []
 
 
 def _capture_return(function: Callable[..., Any], *args: Any) -> tuple[int, dict[str, Any]]:

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Search
+from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS, UNFAIR, WEAK
 from dscheck.checker.rules.quotient import Quotient
 from dscheck.checker.rules.slot import State, is_same_state
 from dscheck.checker.rules.tracked_run import observe_state
-from dscheck.checker.traces.evidence import explain_state
+from dscheck.checker.traces.evidence import explain_state, format_arguments
 from dscheck.checker.traces.finding import Finding, Reason
+from dscheck.checker.traces.formulas import LassoValues
 from dscheck.checker.traces.view_replay import ViewReplay
 from dscheck.common.errors import DscheckError
 
@@ -36,10 +37,13 @@ def explain_liveness(system: System, tree: int, path: Sequence[EngineStep], loop
     state.
     """
     cycle = path[len(path) - 1 if loop is None else loop :]
-    state = next(
-        (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & 1), cycle[0][2]
-    )
-    finding = explain_state(system, system.instances[tree], state)
+    instance = system.instances[tree]
+    if instance.kind == TEMPORAL and loop is not None:
+        reasons = tuple(_evaluate_formula(system, tree, path, loop).explain())
+        finding = Finding(TEMPORAL, instance.name, format_arguments(instance), reasons)
+    else:
+        without_goal = (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & 1)
+        finding = explain_state(system, instance, next(without_goal, cycle[0][2]))
     if len(cycle) == 1:
         finding = replace(finding, reasons=(*finding.reasons, *_describe_last_state(system, path)))
     if system.model.declared(VIEW):
@@ -54,6 +58,12 @@ def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None
         yield Reason(f"the states that follow were searched under {name}")
     elif not is_same_state(cycle[0][2], cycle[-1][2]):
         yield Reason(f"the states before and after the loop differ, but are equal under {name}")
+
+
+def _evaluate_formula(system: System, tree: int, path: Sequence[EngineStep], loop: int) -> LassoValues:
+    return LassoValues(
+        system, tree, (path, loop), lambda step, state: any(iter_successors(system, step, state))
+    )
 
 
 def evaluate_liveness(system: System, tree: int, state: State) -> int:
@@ -103,6 +113,9 @@ def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], lo
     states = [state for _, _, state in path[loop:]]
     if not states or not _is_closed(system, path[loop:]):
         return False
+    if system.instances[tree].kind == TEMPORAL:
+        holds = _evaluate_formula(system, tree, path, loop).holds
+        return not holds and _is_fair(system, path[loop:], by_label=True)
     masks = [evaluate_liveness(system, tree, state) for _, _, state in path]
     has_goal = [bool(mask & 1) for mask in masks]
     match system.instances[tree].kind:
@@ -156,23 +169,24 @@ def is_goal_unreachable(system: System, tree: int, state: State) -> bool:
     return len(liveness.trace) == 1
 
 
-def _is_fair(system: System, path: Sequence[EngineStep]) -> bool:
+def _is_fair(system: System, path: Sequence[EngineStep], *, by_label: bool = False) -> bool:
     """Return whether a cycle is fair.
 
     It must take each weakly fair step that is always enabled, and each strongly fair step that is ever
-    enabled.
+    enabled. Another step with the same effect counts as that step, unless `by_label`: a formula can tell them
+    apart.
     """
     states = [state for _, _, state in path]
     system.add_batch_fairness()
     enabled_by_state = [find_enabled_steps(system, state) for state in states[:-1] or states]
-    pairs = list(pairwise(states))
     for tree in {tree for enabled in enabled_by_state for tree in enabled}:
         fairness = system.instances[tree].fairness
         is_enabled = [tree in enabled for enabled in enabled_by_state]
         is_required = fairness != UNFAIR and (all(is_enabled) or fairness != WEAK)
         is_taken = any(
             is_same_state(after, successor)
-            for enabled, (_, after) in zip(enabled_by_state, pairs, strict=False)
+            for enabled, (step, _, after) in zip(enabled_by_state, path[1:], strict=False)
+            if not by_label or system.instances[step].label() == system.instances[tree].label()
             for successor in enabled.get(tree, ())
         )
         if is_required and not is_taken:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Search
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.tracked_run import observe_state
@@ -102,7 +102,7 @@ def _reproduce_liveness(
     """Check each instance of a liveness property, and prefer the one with the saved arguments."""
     fallback: Violation = None
     for tree in system.trees(finding.kind):
-        if system.instances[tree].name != finding.name:
+        if system.instances[tree].name != finding.name or (loop is None and finding.kind == TEMPORAL):
             continue
         if (
             is_goal_unreachable(system, tree, path[-1][2])

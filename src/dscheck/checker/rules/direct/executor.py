@@ -125,7 +125,8 @@ class Executor:
         if instance.kind == "refines":
             return partial(self._map, tree, perform)
         state, if_true = self._state, system.encode_result(instance, 1)
-        method, is_bool = system.direct.policy.method_of(tree), instance.kind != "leads_to"
+        method = system.direct.policy.method_of(tree)
+        is_bool = instance.kind != "leads_to" and instance.formula is None
 
         def evaluate() -> int:
             result = call() if is_bool else None

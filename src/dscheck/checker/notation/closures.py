@@ -1,0 +1,68 @@
+"""Functions that are called long after they were created, such as the conditions of a formula.
+
+In Python, a lambda in a loop sees the last value of the loop's variable. A frozen one does not.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from contextlib import suppress
+from inspect import signature
+from types import CellType, FunctionType, MethodType
+from typing import Any
+
+
+def list_captured(function: object) -> dict[str, Any]:
+    """Return the enclosing variables of a function that have a value, by name."""
+    captured: dict[str, Any] = {}
+    if isinstance(function, FunctionType):
+        for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+            with suppress(ValueError):  # not assigned yet
+                captured[name] = cell.cell_contents
+    return captured
+
+
+def freeze_closure(function: Any, copies: dict[int, FunctionType] | None = None) -> Any:
+    """Return a copy of a function that keeps the present values of its enclosing variables.
+
+    Local functions among them are frozen too. Anything but a closure is returned as it is.
+    """
+    if not isinstance(function, FunctionType) or not function.__closure__:
+        return function
+    copies = {} if copies is None else copies
+    if id(function) not in copies:
+        captured, code = list_captured(function), function.__code__
+        cells = {
+            name: CellType() if name in captured else cell
+            for name, cell in zip(code.co_freevars, function.__closure__, strict=True)
+        }
+        copy = FunctionType(code, function.__globals__, None, function.__defaults__, tuple(cells.values()))
+        copy.__kwdefaults__ = function.__kwdefaults__
+        copies[id(function)] = copy
+        for name, value in captured.items():
+            cells[name].cell_contents = freeze_closure(value, copies)
+    return copies[id(function)]
+
+
+def identify_closure(function: Callable[..., Any]) -> Hashable:
+    """Return a key that is equal for live functions with the same code and the very same values."""
+    if isinstance(function, MethodType):
+        return id(function.__func__), id(function.__self__)
+    if not isinstance(function, FunctionType):
+        return id(function)
+    captured = list_captured(function)
+    if len(captured) < len(function.__code__.co_freevars):
+        return id(function)
+    values = (*captured.values(), *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
+    return id(function.__code__), id(function.__globals__), tuple(map(id, values))
+
+
+def needs_arguments(function: Callable[..., Any]) -> bool:
+    """Return whether a function cannot be called without arguments."""
+    try:
+        signature(function).bind()
+    except TypeError:
+        return True
+    except ValueError:  # a built-in function without a signature
+        pass
+    return False

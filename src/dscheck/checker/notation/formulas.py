@@ -1,0 +1,245 @@
+"""Formulas of linear temporal logic without "next", and the operators that build them.
+
+A @temporal method runs once, in no state, and returns a formula. Its conditions are functions, which are
+called in each state later. A formula is true or false at a position of a run: a state, and the step after it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
+from dataclasses import dataclass
+from inspect import isfunction, ismethod
+from typing import TYPE_CHECKING, Any, Final, Literal, NoReturn
+
+from dscheck.checker.notation.closures import freeze_closure, identify_closure, needs_arguments
+from dscheck.checker.notation.conditions import describe_value
+from dscheck.checker.notation.marks import mark_of
+from dscheck.checker.notation.run import current_run
+from dscheck.checker.notation.step_patterns import StepPattern, resolve_step
+from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+MAX_DEPTH: Final = 50
+MAX_OPERATORS: Final = 2_000
+SPLIT_ADVICE: Final = "split it into several properties, or write a parameter instead of all_of(...)"
+BOOLEAN_ADVICE: Final = (
+    "write &, | and ~ for `and`, `or` and `not`, implies(...) for `if`, and all_of(...) or any_of(...) for "
+    "all(...) or any(...)"
+)
+
+Operator = Literal["not", "and", "or", "implies", "always", "eventually", "until"]
+
+
+class Formula:
+    """A temporal formula. Combine formulas with `&`, `|` and `~`; a formula has no truth value in Python."""
+
+    operands: tuple[Formula, ...] = ()
+    depth = 0
+    operator_count = 0
+
+    def __and__(self, other: Operand) -> Formula:
+        return combine("and", "&", self, other)
+
+    def __rand__(self, other: Operand) -> Formula:
+        return combine("and", "&", other, self)
+
+    def __or__(self, other: Operand) -> Formula:
+        return combine("or", "|", self, other)
+
+    def __ror__(self, other: Operand) -> Formula:
+        return combine("or", "|", other, self)
+
+    def __invert__(self) -> Formula:
+        return combine("not", "~", self)
+
+    def __bool__(self) -> NoReturn:
+        raise ModelError(f"a temporal formula is used as True or False; {BOOLEAN_ADVICE}, outside any lambda")
+
+    def __eq__(self, other: object) -> NoReturn:
+        raise ModelError("temporal formulas cannot be compared; write implies(a, b) & implies(b, a)")
+
+    __hash__ = object.__hash__
+
+    def __repr__(self) -> str:
+        return "a temporal formula"
+
+    def atoms(self) -> Iterator[Atom]:
+        """Yield the conditions and the tests of steps, in order and with repetitions."""
+        for operand in self.operands:
+            yield from operand.atoms()
+
+
+Operand = Formula | Callable[[], bool] | bool
+"""A formula, a condition on the state such as ``lambda: s.up``, or a constant."""
+
+
+class Atom(Formula):
+    """A formula without operands."""
+
+    def atoms(self) -> Iterator[Atom]:
+        yield self
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Condition(Atom):
+    """A function of the state."""
+
+    function: Callable[[], object]
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class StepTest(Atom):
+    """A test of whether one of some steps is enabled, or is taken next."""
+
+    test: Literal["enabled", "taken"]
+    pattern: StepPattern
+
+
+class Compound(Formula):
+    """An operator with its operands. Without any, "and" is true and "or" is false."""
+
+    def __init__(self, operator: Operator, *operands: Formula) -> None:
+        self.operator, self.operands = operator, operands
+        self.depth = 1 + max((operand.depth for operand in operands), default=0)
+        self.operator_count = 1 + sum(operand.operator_count for operand in operands)
+
+
+TRUE, FALSE = Compound("and"), Compound("or")
+
+
+class FormulaScope:
+    """The part of a run in which a @temporal method builds its formula."""
+
+    def __init__(self, model: Model, name: str) -> None:
+        self.model, self.name = model, name
+        self._atoms: dict[Hashable, Atom] = {}
+
+    def intern(self, identity: Hashable, atom: Atom) -> Atom:
+        """Return the first atom with this identity."""
+        return self._atoms.setdefault(identity, atom)
+
+    def to_formula(self, value: object, caller: str) -> Formula:
+        """Convert an operand of `caller`, or raise ModelError."""
+        if isinstance(value, Formula):
+            return value
+        if type(value) is bool:
+            return TRUE if value else FALSE
+        if problem := _find_condition_problem(value):
+            raise ModelError(f"{self.name}: {caller} was given {problem}")
+        assert callable(value)
+        function = freeze_closure(value)
+        return self.intern(identify_closure(function), Condition(function))
+
+
+def _find_condition_problem(value: object) -> str:
+    """Return why a value is not a condition, with advice; empty if it is one."""
+    if not callable(value) or isinstance(value, type):
+        return f"{describe_value(value)}; write a formula, or a condition such as `lambda: s.term > 0`"
+    name = getattr(value, "__name__", "")
+    if ismethod(value) and (mark := mark_of(value.__func__)) and mark.kind in ("action", "receive"):
+        return f"the step {name}; write taken(self.{name}) or enabled(self.{name})"
+    if needs_arguments(value):
+        return (
+            "a function with parameters; write `lambda: ...`, and quantify with a parameter of the method, "
+            "all_of(...) or any_of(...)"
+        )
+    return ""
+
+
+def require_scope(caller: str) -> FormulaScope:
+    """Return the scope of the running @temporal method, or raise ModelError."""
+    run = current_run()
+    if isinstance(run, FormulaScope):
+        return run
+    name = getattr(run, "property", None)
+    raise ModelError(
+        f"{f'{name}: ' if name else ''}{caller} builds a temporal formula, which is not True or False in one "
+        "state. Use it in a method marked @temporal, outside any lambda, as in `return "
+        "always(implies(lambda: j.started, eventually(lambda: j.done)))`"
+    )
+
+
+def combine(operator: Operator, caller: str, *operands: object) -> Formula:
+    """Apply an operator; errors name `caller`."""
+    scope = require_scope(caller)
+    parts: list[Formula] = []
+    for operand in operands:
+        part = scope.to_formula(operand, caller)
+        is_same_chain = operator in ("and", "or") and isinstance(part, Compound) and part.operator == operator
+        parts += part.operands if is_same_chain else [part]
+    formula = Compound(operator, *parts)
+    if formula.depth > MAX_DEPTH or formula.operator_count > MAX_OPERATORS:
+        raise ModelError(
+            f"{scope.name}: the formula has more than {MAX_OPERATORS:,} operators or {MAX_DEPTH} levels; "
+            f"{SPLIT_ADVICE}"
+        )
+    return formula
+
+
+def now(condition: Callable[[], bool]) -> Formula:
+    """Return a condition as a formula, as `~`, and `&` or `|` between two conditions, need it."""
+    return require_scope("now(...)").to_formula(condition, "now(...)")
+
+
+def implies(premise: Operand, conclusion: Operand) -> Formula:
+    """Return the formula that the conclusion holds if the premise does. (TLA+: =>.)"""
+    return combine("implies", "implies(...)", premise, conclusion)
+
+
+def until(meanwhile: Operand, goal: Operand) -> Formula:
+    """Return the formula that `goal` holds now or later, and `meanwhile` holds at every position before."""
+    return combine("until", "until(...)", meanwhile, goal)
+
+
+def all_of(operands: Iterable[Operand]) -> Formula:
+    """Return the conjunction: ``all_of(eventually(lambda: j.done) for j in self.all(Job))``."""
+    return combine("and", "all_of(...)", *_collect(operands, "all_of(...)"))
+
+
+def any_of(operands: Iterable[Operand]) -> Formula:
+    """Return the disjunction: ``any_of(always(lambda: s.up) for s in self.all(Server))``."""
+    return combine("or", "any_of(...)", *_collect(operands, "any_of(...)"))
+
+
+def _collect(operands: Iterable[Operand], caller: str) -> list[Formula]:
+    """Convert each operand before the loop that yields them goes on, and changes its variables."""
+    scope = require_scope(caller)
+    if not isinstance(operands, Iterable):
+        raise ModelError(
+            f"{scope.name}: {caller} was given {describe_value(operands)}; write a generator of formulas, as "
+            "in `eventually(lambda: j.done) for j in self.all(Job)`"
+        )
+    if isinstance(operands, Collection):
+        closures = [identify_closure(operand) for operand in set(filter(isfunction, operands))]
+        if len(set(closures)) < len(closures):
+            raise ModelError(
+                f"{scope.name}: the lambdas in {caller} all see the last value of their loop's variable; "
+                "write a generator instead of a list, or now(lambda: ...) in the list"
+            )
+    return [scope.to_formula(operand, caller) for operand in operands]
+
+
+def enabled(step: Callable[..., None] | str, *args: Any) -> Formula:
+    """Return the formula that a step can be taken, and would change the state. (TLA+: ENABLED <<A>>_vars.)
+
+    Args:
+        step: An action or handler, such as `self.vote`, or a fault, such as "crash".
+        args: Its first arguments; the others may have any value. For a handler, the node that receives.
+    """
+    return _test_step("enabled", step, args)
+
+
+def taken(step: Callable[..., None] | str, *args: Any) -> Formula:
+    """Return the formula that the next step that changes the state is this one. (TLA+: <<A>>_vars.)
+
+    The arguments are as for `enabled`.
+    """
+    return _test_step("taken", step, args)
+
+
+def _test_step(test: Literal["enabled", "taken"], step: object, args: tuple[Any, ...]) -> Formula:
+    scope = require_scope(f"{test}(...)")
+    pattern = resolve_step(scope.model, step, args, f"{scope.name}: {test}(...)")
+    return scope.intern((test, pattern.identity), StepTest(test, pattern))

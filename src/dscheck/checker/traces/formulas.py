@@ -1,0 +1,197 @@
+"""The value of a temporal formula on a lasso, and the subformula that makes it false."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from dscheck.checker.notation.formulas import Atom, Compound, Condition, Formula, StepTest
+from dscheck.checker.rules.instances import CONDITION
+from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.rules.tracked_run import observe_state
+from dscheck.checker.traces.explain import describe_condition, list_condition_values
+from dscheck.checker.traces.finding import Reason
+
+if TYPE_CHECKING:
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.system import System
+
+_SYMBOLS = {"and": " & ", "or": " | "}
+
+
+def find_condition_trees(system: System, tree: int) -> dict[Atom, int]:
+    """Return the tree of each condition of a @temporal instance. They follow that of the instance."""
+    trees: dict[Atom, int] = {}
+    for own in range(tree + 1, len(system.instances)):
+        instance = system.instances[own]
+        if instance.kind != CONDITION:
+            break
+        assert isinstance(instance.formula, Condition)
+        trees[instance.formula] = own
+    return trees
+
+
+def find_matching_trees(system: System, atom: StepTest) -> list[int]:
+    """Return the trees of the steps that `enabled(...)` or `taken(...)` refers to."""
+    steps = enumerate(system.instances)
+    return [tree for tree, step in steps if atom.pattern.matches(step.kind, step.name, step.args)]
+
+
+def format_formula(formula: Formula, *, is_operand: bool = False) -> str:
+    """Return a formula as it could be written, without `lambda:`. `is_operand`: of &, | or ~."""
+    if isinstance(formula, StepTest):
+        return f"{formula.test}({formula.pattern})"
+    if isinstance(formula, Condition):
+        text = describe_condition(formula.function)
+        return f"({text})" if is_operand and " " in text else text
+    assert isinstance(formula, Compound)
+    if formula.operator == "not":
+        return f"~{format_formula(formula.operands[0], is_operand=True)}"
+    if formula.operator not in _SYMBOLS:
+        return f"{formula.operator}({', '.join(map(format_formula, formula.operands))})"
+    if not formula.operands:
+        return str(formula.operator == "and")
+    text = _SYMBOLS[formula.operator].join(format_formula(part, is_operand=True) for part in formula.operands)
+    return f"({text})" if is_operand else text
+
+
+class LassoValues:
+    """The values of the subformulas of one @temporal instance at the positions of a lasso.
+
+    Position `n` is the state after `n` steps, with the step that follows. Stuttering steps are skipped.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        tree: int,
+        lasso: tuple[Sequence[EngineStep], int],
+        is_enabled: Callable[[int, State], bool],
+    ) -> None:
+        """`lasso` is a path and the number of steps before its cycle; `is_enabled` takes a tree."""
+        self._system, self._is_enabled = system, is_enabled
+        self._path, loop = lasso
+        self._conditions = find_condition_trees(system, tree)
+        formula = system.instances[tree].formula
+        assert formula is not None
+        self._formula = formula
+        last = len(self._path) - 1
+        self._positions = [n for n in range(last) if self._is_change(n)]
+        self._loop = sum(n < loop for n in self._positions)
+        """The index in `_positions` to which the last one leads."""
+        if self._loop == len(self._positions):
+            self._positions.append(last)
+        self._values: dict[Formula, list[bool]] = {}
+
+    def _is_change(self, position: int) -> bool:
+        (_, _, before), (_, _, after) = self._path[position : position + 2]
+        return not is_same_state(before, after)
+
+    @property
+    def holds(self) -> bool:
+        return self._evaluate(self._formula)[0]
+
+    def _evaluate(self, formula: Formula) -> list[bool]:
+        """Return the value of a formula for each index of `_positions`."""
+        if formula not in self._values:
+            if isinstance(formula, Compound):
+                self._values[formula] = self._evaluate_compound(formula)
+            else:
+                self._values[formula] = [self._evaluate_atom(formula, at) for at in self._positions]
+        return self._values[formula]
+
+    def _evaluate_atom(self, atom: Formula, position: int) -> bool:
+        _, _, state = self._path[position]
+        if isinstance(atom, Condition):
+            return bool(self._system.run(self._conditions[atom], observe_state(state), ()).result)
+        assert isinstance(atom, StepTest)
+        if atom.test == "enabled":
+            return any(self._is_enabled(tree, state) for tree in find_matching_trees(self._system, atom))
+        if position + 1 == len(self._path):
+            return False
+        step = self._system.instances[self._path[position + 1][0]]
+        return atom.pattern.matches(step.kind, step.name, step.args)
+
+    def _evaluate_compound(self, formula: Compound) -> list[bool]:
+        operands = [self._evaluate(operand) for operand in formula.operands]
+        indices, everywhere = range(len(self._positions)), [True] * len(self._positions)
+        match formula.operator:
+            case "not":
+                return _negate(operands[0])
+            case "and":
+                return [all(values[index] for values in operands) for index in indices]
+            case "or":
+                return [any(values[index] for values in operands) for index in indices]
+            case "implies":
+                return [not premise or conclusion for premise, conclusion in zip(*operands, strict=True)]
+            case "until":
+                return self._until(*operands)
+            case "eventually":
+                return self._until(everywhere, operands[0])
+            case "always":
+                return _negate(self._until(everywhere, _negate(operands[0])))
+
+    def _until(self, meanwhile: list[bool], goal: list[bool]) -> list[bool]:
+        """Compute the least fixed point. The first pass over the cycle decides the value at its start."""
+        values, following = [False] * len(goal), False
+        for index in [*reversed(range(self._loop, len(goal))), *reversed(range(len(goal)))]:
+            values[index] = following = goal[index] or (meanwhile[index] and following)
+        return values
+
+    def explain(self) -> Iterator[Reason]:
+        """Yield the subformula that makes the formula false, and then the parts that decide that one."""
+        return self._explain(self._formula, 0)
+
+    def _explain(self, formula: Formula, index: int) -> Iterator[Reason]:
+        """Yield the reasons for the value of a formula at an index."""
+        value = self._evaluate(formula)[index]
+        if not isinstance(formula, Compound) or not formula.operands:
+            yield self._describe(formula, index)
+            return
+        first, last = formula.operands[0], formula.operands[-1]
+        match formula.operator, value:
+            case "not", _:
+                yield from self._explain(first, index)
+            case ("and", False) | ("or", True):
+                deciding = (part for part in formula.operands if self._evaluate(part)[index] == value)
+                yield from self._explain(next(deciding), index)
+            case ("and", True) | ("or", False):
+                for part in formula.operands:
+                    yield from self._explain(part, index)
+            case ("always", False) | ("eventually", True):
+                yield from self._explain(first, next(self._find(first, value, index)))
+            case "implies", False:
+                yield self._describe(first, index)
+                yield from self._explain(last, index)
+            case "eventually", False:
+                yield self._describe(formula, index)
+                yield from self._explain(first, max(index, self._loop))
+            case "until", False:
+                yield self._describe(formula, index)
+                broken = next(self._find(first, False, index), None)
+                if broken is not None:
+                    yield from self._explain(first, broken)
+                yield from self._explain(last, max(index, self._loop) if broken is None else broken)
+            case _:
+                yield self._describe(formula, index)
+
+    def _find(self, formula: Formula, value: bool, start: int) -> Iterator[int]:
+        """Yield the indices at which a formula has a value, in the order of the run from `start`."""
+        values = self._evaluate(formula)
+        indices = (*range(start, len(values)), *range(self._loop, start))
+        return (index for index in indices if values[index] == value)
+
+    def _describe(self, formula: Formula, index: int) -> Reason:
+        position, value = self._positions[index], self._evaluate(formula)[index]
+        where = f"after step {position}" if position else "at the start"
+        if isinstance(formula, StepTest) and formula.test == "taken":
+            where = f"in step {position + 1}" if position + 1 < len(self._path) else "while the run stutters"
+        text = f"{format_formula(formula)} is {str(value).lower()} {where}"
+        if not isinstance(formula, Condition):
+            return Reason(text)
+        with self._system.reading(self._path[position][2]):
+            return Reason(text, list_condition_values(formula.function, value=value))
+
+
+def _negate(values: list[bool]) -> list[bool]:
+    return [not value for value in values]
