@@ -101,6 +101,7 @@ nav:
       - how-to/domains.md
       - how-to/properties.md
       - how-to/liveness.md
+      - how-to/temporal-formulas.md
       - how-to/refinement.md
       - how-to/lemmas.md
       - how-to/mutate.md

@@ -5,7 +5,20 @@ Follows DistributedReplicatedLog.tla (Helwer, Merz and Kuppe, TLA+ Examples) ste
 
 from __future__ import annotations
 
-from dscheck import Model, Node, action, always_eventually, choose, require, var
+from dscheck import (
+    Formula,
+    Model,
+    Node,
+    action,
+    always,
+    always_eventually,
+    choose,
+    require,
+    taken,
+    temporal,
+    var,
+    view,
+)
 
 LAG = 3
 
@@ -41,3 +54,44 @@ class ReplicatedLog(Model):
     @always_eventually
     def in_sync(self, s: Server, other: Server) -> bool:
         return s.ahead == other.ahead
+
+
+class Replica(Node):
+    log: list[str] = var([])
+
+
+class GrowingLogs(Model):
+    """The same with the logs themselves, and the view of MCDistributedReplicatedLog.tla."""
+
+    def setup(self) -> None:
+        self.replicas = self.make(Replica, 3, "n")
+
+    def shortest(self) -> int:
+        return min(len(r.log) for r in self.replicas)
+
+    @action
+    def copy(self, r: Replica) -> None:
+        source = choose([other for other in self.replicas if len(other.log) > len(r.log)])
+        r.log = list(source.log[: len(source.log) - choose((1, 0))])
+
+    @action
+    def extend(self, r: Replica) -> None:
+        require(all(len(other.log) <= len(r.log) for other in self.replicas))
+        r.log += ["v"] * choose(range(LAG - (len(r.log) - self.shortest()) + 1))
+
+    @view
+    def without_common_prefix(self, r: Replica) -> list[str]:
+        return r.log[self.shortest() :]
+
+    @always
+    def lag_is_bounded(self, r: Replica) -> bool:
+        return len(r.log) - self.shortest() <= LAG
+
+    @temporal
+    def all_extend(self, r: Replica) -> Formula:
+        """These are the only steps that change a log, and they make it longer."""
+        return always_eventually(taken(self.copy, r) | taken(self.extend, r))
+
+    @temporal
+    def in_sync(self, r: Replica, other: Replica) -> Formula:
+        return always_eventually(lambda: r.log == other.log)

@@ -6,7 +6,26 @@ computations" (EWD840, 1983). Follows EWD840.tla (Merz, TLA+ Examples) step by s
 
 from __future__ import annotations
 
-from dscheck import Model, Node, action, always, always_eventually, choose, leads_to, require, var
+from dscheck import (
+    Formula,
+    Model,
+    Node,
+    action,
+    all_of,
+    always,
+    always_eventually,
+    any_of,
+    choose,
+    enabled,
+    eventually,
+    eventually_always,
+    implies,
+    leads_to,
+    require,
+    taken,
+    temporal,
+    var,
+)
 
 
 class Machine(Node):
@@ -66,6 +85,31 @@ class TerminationDetection(Model):
     @leads_to
     def detection_is_live(self) -> tuple[bool, bool]:
         return self.is_terminated(), self.is_detected()
+
+
+class FalseLiveness(TerminationDetection):
+    """The two temporal formulas that the specification states in order to refute them."""
+
+    @temporal
+    def passive_machines_are_detected(self) -> Formula:
+        """FalseLiveness: machines can wake each other forever, although each is often passive."""
+        each_is_often_passive = all_of(always_eventually(lambda m=m: not m.is_active) for m in self.ring)
+        return leads_to(each_is_often_passive, self.is_detected)
+
+    @temporal
+    def silence_terminates(self) -> Formula:
+        """AllNodesTerminateIfNoMessages: a machine may stay active without sending anything."""
+        return implies(eventually_always(~taken(self.wake)), eventually(self.is_terminated))
+
+
+class FairMachines(FalseLiveness):
+    """With weak fairness of all steps together, which is written here as a premise, silence terminates."""
+
+    @temporal
+    def silence_terminates(self) -> Formula:
+        steps = (self.start_round, self.pass_on, self.wake, self.rest)
+        is_fair = always_eventually(all_of(~enabled(step) for step in steps) | any_of(map(taken, steps)))
+        return implies(is_fair, super().silence_terminates())
 
 
 class RestlessMachines(TerminationDetection):

@@ -25,6 +25,9 @@ including a start-up of about 2 s for TLC and 0.3 s for dscheck:
     TokenRing             46,656                                                       7.3       5.0
       counts=5            15,625                                                       4.4       1.9
       counts=4             4,096   one_token                  24        24             2.9       0.8
+
+The models with @temporal formulas were not run in TLC. Their verdicts are those of the repository's
+manifests and of the comments in the specifications.
 """
 
 from __future__ import annotations
@@ -35,12 +38,14 @@ from dscheck import Model, Verdict, explore
 from dscheck.checker.notation.properties import PROPERTIES
 from liveness.allocator import HoldingClients, SchedulingAllocator, SimpleAllocator, WeakAllocator
 from liveness.alternating_bit import AlternatingBit, WeaklyFairBit
+from liveness.coffee_can import CoffeeCan
+from liveness.diffusion_broadcast import DiffusionBroadcast
 from liveness.dijkstra_mutex import DijkstraMutex
 from liveness.dining_philosophers import DiningPhilosophers
 from liveness.readers_writers import ReadersWriters
-from liveness.replicated_log import ReplicatedLog
+from liveness.replicated_log import GrowingLogs, ReplicatedLog
 from liveness.ring_election import RingElection
-from liveness.termination_detection import RestlessMachines, TerminationDetection
+from liveness.termination_detection import FairMachines, FalseLiveness, RestlessMachines, TerminationDetection
 from liveness.token_ring import TokenRing
 
 
@@ -61,6 +66,11 @@ from liveness.token_ring import TokenRing
         (RestlessMachines, 302, {"ends"}),
         (RingElection, 137, set()),
         (ReplicatedLog, 37, {"in_sync"}),
+        (FalseLiveness, 302, {"passive_machines_are_detected", "silence_terminates"}),
+        (FairMachines, 302, {"passive_machines_are_detected"}),
+        pytest.param(GrowingLogs, 37, {"in_sync"}, marks=pytest.mark.slow),
+        pytest.param(CoffeeCan, 5_150, set(), marks=pytest.mark.slow),
+        pytest.param(DiffusionBroadcast, 0, set(), marks=pytest.mark.slow),
     ],
 )
 def test_states_and_verdicts_match_tlc(model: type[Model], states: int, broken: set[str]) -> None:

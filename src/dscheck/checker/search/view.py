@@ -7,7 +7,7 @@ from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
 from dscheck.checker.rules.instances import STEPS, UNFAIR
 from dscheck.checker.rules.slot import State, is_same_state
@@ -90,6 +90,7 @@ class ViewAudit:
     def __init__(self, system: System, search: Search, quotient: Quotient) -> None:
         self._system, self._search, self._quotient = system, search, quotient
         self._needs_fairness = any(system.trees(kind) for kind in LIVENESS if kind != "recoverable")
+        self._has_formulas = bool(system.trees(TEMPORAL))
 
     def find_doubt(self, request: Request, budget: Budget) -> Doubt | None:
         """Compare merged states, all or a sample, and then the states of a random walk beyond them."""
@@ -133,11 +134,11 @@ class ViewAudit:
         return None
 
     def _summarize(self, steps: list[EngineStep]) -> dict[Hashable, int]:
-        """Return a step to each successor's view. If fairness matters, each fair step counts by itself."""
+        """Return a step to each successor's view. A step counts by itself if liveness may depend on it."""
         outcomes: dict[Hashable, int] = {}
         for tree, _, after in steps:
             is_fair = self._needs_fairness and self._system.instances[tree].fairness != UNFAIR
-            outcomes[self._quotient.view_of(after), tree if is_fair else None] = tree
+            outcomes[self._quotient.view_of(after), tree if is_fair or self._has_formulas else None] = tree
         return outcomes
 
     def _describe(self, first: State, second: State, difference: str) -> Doubt:
