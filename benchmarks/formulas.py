@@ -1,7 +1,7 @@
 """The cost of nested temporal formulas, relative to @leads_to: `python -m benchmarks.formulas`.
 
-Each property is checked alone on the same million states, with one worker. The time is the least of three runs,
-and includes the search.
+Each property is checked alone on the same million states, with one worker. The time is the least of three
+runs, and includes the search.
 """
 
 from __future__ import annotations

@@ -131,7 +131,7 @@ def test_a_lambda_keeps_the_values_of_its_loop():
             def is_done():
                 return j.done
 
-            formula &= implies(eventually(taken(m.start, j)), eventually(lambda: is_done()))  # noqa: PLW0108
+            formula &= implies(eventually(taken(m.start, j)), eventually(lambda: is_done()))
         return formula
 
     def in_a_generator(m):

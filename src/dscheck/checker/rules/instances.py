@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 STEPS = ("action", "receive", "fault")
 """The kinds that change the state."""
-CONDITION = "atom"
+CONDITION = "condition"
 """The kind of a state predicate within the formula of a @temporal property."""
 PREDICATES = (
     "always",
