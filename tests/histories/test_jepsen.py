@@ -248,3 +248,25 @@ def test_drain_ends_with_an_empty_dequeue(tmp_path: Path, drained: str, verdict:
     text = f"""{{:type :invoke :f :enqueue :process 0 :value 1}}{{:type :ok :f :enqueue :process 0 :value 1}}
     {{:type :invoke :f :drain :process 1}}{{:type :ok :f :drain :process 1 :value {drained}}}"""
     assert verify(read_text(tmp_path, text), model=model).verdict is verdict
+
+
+def format_calls(*calls: tuple[str, str, str]) -> str:
+    return "".join(
+        f"{{:process 0 :type :{kind} :f :{function} :value {value}}}\n"
+        for function, *values in calls
+        for kind, value in zip(("invoke", "ok"), values, strict=True)
+    )
+
+
+@pytest.mark.parametrize(("result", "verdict"), [(1, Verdict.HOLDS), (2, Verdict.VIOLATED)])
+def test_the_argument_of_a_read_may_be_its_key(tmp_path: Path, result: int, verdict: Verdict) -> None:
+    puts = [("put", pair, pair) for pair in ('["a" 1]', '["b" 2]')]
+    assert verify(read_text(tmp_path, format_calls(*puts, ("get", '"a"', str(result))))).verdict is verdict
+
+
+@pytest.mark.parametrize("arguments", [('"?"', '"?"'), ('"x"', '"y"'), ("3", "4")])
+def test_a_placeholder_or_an_echo_in_a_read_is_no_key(tmp_path: Path, arguments: tuple[str, str]) -> None:
+    calls = []
+    for value, argument in zip(('"x"', '"y"'), arguments, strict=True):
+        calls += [("write", value, value), ("read", argument, value)]
+    assert verify(read_text(tmp_path, format_calls(*calls))).verdict is Verdict.HOLDS

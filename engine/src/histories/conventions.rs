@@ -6,7 +6,7 @@ use super::columns::{Columns, INFO, OK};
 use super::error::ReadError;
 use super::micro_operations::ADD;
 use super::operation::FormatOptions;
-use super::pool::{BOOL, Kind, NIL};
+use super::pool::{BOOL, Kind, NIL, TEXT};
 use super::recorder::{Payload, RawEvent, Recorder};
 use super::vocabulary::{DeclaredFunctions, Meaning};
 use std::collections::{HashMap, HashSet};
@@ -80,7 +80,7 @@ fn implies_keys(columns: &Columns, declared: &DeclaredFunctions) -> bool {
 }
 
 /// Clears update results that only echo the argument and, in Jepsen histories, the arguments of functions
-/// that take none.
+/// that take none, unless they may be keys.
 ///
 /// A boolean is never treated as an echo. Other results (a rank, a score, a new sum) may equal the argument by
 /// coincidence.
@@ -90,15 +90,32 @@ pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunct
     };
     let takes_no_argument = mark_functions(&declared.jepsen_reads);
     let may_echo = mark_functions(&declared.echoing);
+    let drops_arguments = jepsen && !reads_name_keys(columns, &takes_no_argument);
     for row in 0..columns.process.len() {
         let (function, result) = (columns.function[row] as usize, columns.result[row]);
         if takes_no_argument[function] {
-            columns.argument[row] = if jepsen { NIL } else { columns.argument[row] };
+            columns.argument[row] = if drops_arguments { NIL } else { columns.argument[row] };
         } else if may_echo[function] && result == columns.argument[row] {
             let is_boolean = matches!(columns.pool.atom_of(result), Some((BOOL, _)));
             columns.result[row] = if is_boolean { result } else { NIL };
         }
     }
+}
+
+/// Returns whether the arguments of the reads may be keys, as in `get "k"` beside `put ["k" 1]`.
+///
+/// They must all be strings, and not all their own results. A single string may also be a placeholder, unless
+/// another operation has a pair that begins with a string.
+fn reads_name_keys(columns: &Columns, is_read: &[bool]) -> bool {
+    let Columns { function, argument, outcome, result, pool, .. } = columns;
+    let is_text = |code: i64| matches!(pool.atom_of(code), Some((TEXT, _)));
+    let reads = || (0..function.len()).filter(|&row| is_read[function[row] as usize]);
+    let Some(first) = reads().next() else { return false };
+    columns.key.iter().all(|&key| key == NIL)
+        && reads().all(|row| is_text(argument[row]))
+        && reads().any(|row| outcome[row] == OK && result[row] != argument[row])
+        && (reads().any(|row| argument[row] != argument[first])
+            || argument.iter().any(|&code| pair(pool, code).is_some_and(|(key, _)| is_text(key))))
 }
 
 /// Converts duplicate-free lists returned by set reads to sets. Returns whether this is a history of a set.
