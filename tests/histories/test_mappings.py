@@ -220,10 +220,8 @@ def test_fields_that_are_never_read_are_listed():
         lambda r: r.get("extra"),
         lambda r: "extra" in r,
         lambda r: r.pop("extra"),
-        lambda r: {**r},
-        lambda r: r.copy(),
-        lambda r: json.dumps(r),
-        lambda r: "{extra}".format(**r),
+        lambda r: r.copy()["extra"],
+        lambda r: "{extra}".format_map(r),
     ],
 )
 def test_each_way_to_read_a_field_counts(use):
@@ -232,6 +230,39 @@ def test_each_way_to_read_a_field_counts(use):
         return calls(record)
 
     assert not describe_left_out([{**one, "extra": 1} for one in FRESH], function)
+
+
+@pytest.mark.parametrize("copy", [dict, lambda r: {**r}, lambda r: r.copy(), lambda r: dict(r.items())])
+def test_a_copy_of_the_record_does_not_hide_a_tied_field(copy):
+    tied = [{**one, "if_absent": True} if one["verb"] == "put" else one for one in FRESH]
+    assert verify(FRESH, mapping=lambda record: calls(copy(record))).exit_code == 0
+    result = verify(tied, mapping=lambda record: calls(copy(record)))
+    assert result.exit_code == 3
+    assert "if_absent" in result.account.obstacle
+
+
+def test_a_loop_over_a_nested_object_reads_it():
+    def function(record):
+        return Op("read", None, {name: int(amount) for name, amount in record["balances"].items()})
+
+    assert not describe_left_out([{"balances": {"a": "1", "b": "2"}}], function)
+
+
+@pytest.mark.parametrize(
+    ("option", "is_read", "exit_code"), [("", False, 0), ("NX", False, 3), ("NX", True, 0)]
+)
+def test_text_after_a_pattern_is_an_unread_field(option, is_read, exit_code):
+    def function(record):
+        call = fields_of(record, "text", r"(?P<at>\d+) (?P<op>\w+) (?P<value>\d+)")
+        if is_read:
+            fields_of(record, "text", r"(?P<nx>NX)").get("nx")
+        time = int(call["at"])
+        return Op(call["op"], value=call["value"], process="a", invoked=time, returned=time + 1)
+
+    lines = [f"10 set 1 {option}", "20 get 1", f"30 set 2 {option}", "40 get 2"]
+    result = verify([{"text": line} for line in lines], mapping=function)
+    assert result.exit_code == exit_code
+    assert ("text.(after the match)" in str(result)) == bool(exit_code)
 
 
 def test_an_object_that_is_a_value_is_read_whole():

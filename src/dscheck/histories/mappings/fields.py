@@ -43,7 +43,7 @@ class Usage:
 
 
 class Record(dict[Any, Any]):
-    """A dict that notes the fields that are read."""
+    """A dict that notes the fields that are read by name. It cannot see what is read from a `dict` of it."""
 
     __slots__ = ("original", "usage")
     original: dict[Any, Any]
@@ -52,7 +52,7 @@ class Record(dict[Any, Any]):
     def __getitem__(self, name: Any) -> Any:
         value = _get_item(self, name)
         if type(value) in _CONTAINERS:
-            self[name] = value = track(value, self.usage.enter(name))
+            self[name] = value = track(value, self.usage.enter(name), _Object)
         self.usage.read.add(name)
         return value
 
@@ -65,22 +65,30 @@ class Record(dict[Any, Any]):
         self.usage.read.add(name)
         return dict.__contains__(self, name)
 
-    def __iter__(self) -> Iterator[Any]:
-        """Overriding this makes `dict(record)` and `**record` use `__getitem__`."""
-        return dict.__iter__(self)
-
     def pop(self, name: Any, *default: Any) -> Any:
         self.get(name)
         return dict.pop(self, name, *default)
 
-    def copy(self) -> dict[Any, Any]:
-        return {name: self[name] for name in self}
+    def copy(self) -> Record:
+        copied = type(self)(dict.items(self))
+        copied.original, copied.usage = self.original, self.usage
+        return copied
+
+
+class _Object(Record):
+    """An object within a record. Its names may be data, such as accounts, so a loop over it reads all."""
+
+    __slots__ = ()
+
+    def __iter__(self) -> Iterator[Any]:
+        """Overriding this makes `dict(value)` and `**value` use `__getitem__`."""
+        return dict.__iter__(self)
 
     def items(self) -> Any:
-        return self.copy().items()
+        return {name: self[name] for name in self}.items()
 
     def values(self) -> Any:
-        return self.copy().values()
+        return {name: self[name] for name in self}.values()
 
 
 class _Items(list[Any]):
@@ -91,16 +99,16 @@ class _Items(list[Any]):
     usage: Usage
 
 
-_COMPOUNDS: Final = frozenset((Record, _Items, dict, list, tuple))
+_COMPOUNDS: Final = frozenset((Record, _Object, _Items, dict, list, tuple))
 
 
-def track(value: Any, usage: Usage) -> Any:
+def track(value: Any, usage: Usage, kind: type[Record] = Record) -> Any:
     """Return a copy of a dict or list that notes in `usage` which fields are read."""
     tracked: Record | _Items
     if type(value) is dict:
-        tracked = Record(value)
+        tracked = kind(value)
     elif type(value) is list:
-        tracked = _Items([track(item, usage) if type(item) in _CONTAINERS else item for item in value])
+        tracked = _Items([track(item, usage, kind) if type(item) in _CONTAINERS else item for item in value])
     else:
         return value
     tracked.original, tracked.usage = value, usage
@@ -112,7 +120,8 @@ def read_whole(values: Iterable[Any]) -> None:
     values = list(values)
     if not _COMPOUNDS.isdisjoint(map(type, values)):
         compounds = [value for value in values if type(value) in _COMPOUNDS]
-        read_whole(chain.from_iterable(one.values() if isinstance(one, dict) else one for one in compounds))
+        parts = (map(one.__getitem__, one) if isinstance(one, dict) else one for one in compounds)
+        read_whole(chain.from_iterable(parts))
 
 
 class UnreadFields:
@@ -240,6 +249,7 @@ def fields_of(record: Any, name: Any, pattern: str | re.Pattern[str] | None = No
         record: a record, or an object or list in it.
         name: the field, or the index in a list. If the record lacks it, the result is empty.
         pattern: a regular expression to search the text for. The fields are its named groups that matched.
+            Any text before or after the match is listed like a field.
 
     Returns:
         Without a pattern: the fields of a JSON object, also in a string; the pairs of a list such as
@@ -248,6 +258,7 @@ def fields_of(record: Any, name: Any, pattern: str | re.Pattern[str] | None = No
         enclose one word.
     """
     value = dict.get(record, name) if isinstance(record, dict) else record[name]
+    match = None
     if pattern is not None:
         match = re.search(pattern, "" if value is None else str(value))
         groups = match.groupdict() if match else {}
@@ -258,10 +269,26 @@ def fields_of(record: Any, name: Any, pattern: str | re.Pattern[str] | None = No
         found = split_fields(value)
     if not isinstance(record, Record | _Items):
         return found
-    if found:
+    if match:
+        record.original[name] = _with_unmatched_text(found, match, record.original[name])
+    elif found:
         record.original[name] = found
-    tracked: Record = track(found, record.usage.enter(name) if isinstance(record, Record) else record.usage)
+    usage = record.usage.enter(name) if isinstance(record, Record) else record.usage
+    tracked: Record = track(found, usage)
     return tracked
+
+
+def _with_unmatched_text(groups: dict[Any, Any], match: re.Match[str], earlier: Any) -> dict[Any, Any]:
+    """Return the fields of a text after one more match: all groups, and what lies around all matches."""
+    around = {"before": match.string[: match.start()], "after": match.string[match.end() :]}
+    fields = {**earlier, **groups} if isinstance(earlier, dict) else dict(groups)
+    for side, text in around.items():
+        name, text = f"({side} the match)", text.strip()
+        if isinstance(earlier, dict):
+            text = min(text, fields.pop(name, ""), key=len)
+        if any(map(str.isalnum, text)):
+            fields[name] = text
+    return fields
 
 
 def parse_value(text: Any) -> Any:
