@@ -193,6 +193,11 @@ def test_amounts_under_the_header_of_a_measure_explain_a_violation(tmp_path: Pat
     assert verify_rows(tmp_path, rows + "3,").verdict is HOLDS
 
 
+def test_a_single_amount_explains_a_violation_unless_reads_have_the_measure_too(tmp_path: Path) -> None:
+    assert verify_rows(tmp_path, "client,op,key,value,size a,inc,x,,2 b,get,x,2,").verdict is UNDECIDED
+    assert verify_rows(tmp_path, "client,op,key,value,attempts a,inc,x,,2 b,get,x,2,1").verdict is VIOLATED
+
+
 def test_a_column_that_names_other_keys_excuses_those_too(tmp_path: Path) -> None:
     rows = "client,op,key,value,c7 a,put,old,v, a,delete,old,,new b,get,new,v,"
     assert "names other keys" in explain(verify_rows(tmp_path, rows))

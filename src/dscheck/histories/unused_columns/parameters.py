@@ -57,7 +57,8 @@ def find_result(sample: Sample, topic: Topic) -> Iterator[Tie]:
 def find_amount(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find numbers beside increments that have no argument, and would each count as 1."""
     rows = [row for row in sample.filled if _lacks_amount(row) and row.cell != "1"]
-    if sample.numbers and len(collect_cells(rows)) >= (_VARIED if topic.is_descriptive else 1):
+    may_count_retries = topic.is_descriptive and not all(is_default(row.cell) for row in sample.reads)
+    if sample.numbers and len(collect_cells(rows)) >= (_VARIED if may_count_retries else 1):
         history = sample.history
         bare = history.calls(*{row.call.function for row in rows}) & (history.argument == NIL)
         yield Tie(

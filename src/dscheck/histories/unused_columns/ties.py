@@ -31,7 +31,7 @@ class Tie:
     role: str = ""
     """The role of a table that the column may have."""
     example: float | str = ""
-    """A cell of the first operation, by which a start is told from an end."""
+    """A cell of the first operation, which distinguishes a start from an end."""
     statuses: str = ""
     """The value of the option `outcomes` under which the column is the outcome."""
     may_hide: bool = True
