@@ -3,6 +3,7 @@
 import pytest
 
 from dscheck import Specification, read, verify
+from dscheck.histories.writing import write
 from dscheck.specifications.key_value import KeyValue
 from dscheck.specifications.specification import REFUSED
 
@@ -37,7 +38,20 @@ class Tagged(KeyValue):
 def test_the_value_column_is_the_argument_of_take(tmp_path, fill, amount, exit_code):
     table = tmp_path / "run.csv"
     table.write_text(f"client,op,value,start,end\na,{fill},5,1,2\na,take,3,3,4\nb,take,{amount},5,6\n")
-    assert verify(table, model=Bucket()).exit_code == exit_code
+    write(read(table), converted := tmp_path / "run.jsonl")
+    for source in (table, read(table), converted):
+        assert verify(source, model=Bucket()).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("second", "exit_code"), [(2, 0), (1, 1)])
+def test_the_value_column_is_the_result_of_take_in_a_queue(tmp_path, second, exit_code):
+    table = tmp_path / "run.csv"
+    rows = ["a,put,1,1,2", "a,put,2,3,4", "a,take,1,5,6", f"b,take,{second},7,8", "b,take,null,9,10"]
+    table.write_text("\n".join(["client,op,value,start,end", *rows, ""]))
+    write(read(table), converted := tmp_path / "run.jsonl")
+    for source in (table, read(table), converted):
+        assert verify(source, model="queue").exit_code == exit_code
+    assert verify(converted, model="queue", disk=tmp_path).exit_code == exit_code
 
 
 def test_a_table_that_is_read_first_keeps_the_argument_of_find(tmp_path):

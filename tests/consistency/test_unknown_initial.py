@@ -26,6 +26,7 @@ from dscheck.specifications.specification import REFUSED, UNKNOWN, Call
 from sampling import scale_count
 
 KEYS = "xy"
+EXCUSED = "may be due to a write that began before the log"
 CALLS: dict[str, list[tuple[str, Any, Any]]] = {
     "register": [
         *(("write", value, None) for value in (1, 2)),
@@ -244,7 +245,10 @@ def test_partitions_agree(name: str, tmp_path: Path) -> None:
     rng, options = random.Random(name), {"model": name.partition(":")[0], "initial": "unknown"}
     for index in range(scale_count(20)):
         write(build(draw(rng, CALLS[name], 6)), path := tmp_path / f"{index}.jsonl")
-        assert verify_partitioned(path, **options).verdict is verify(path, **options).verdict
+        results = [verify_partitioned(path, **options), verify(path, **options)]
+        # each partition has its own first calls, so only one of the two may excuse a violation
+        verdicts = {Verdict.VIOLATED if EXCUSED in str(one) else one.verdict for one in results}
+        assert len(verdicts) == 1
 
 
 MID_RUN = {
@@ -288,7 +292,7 @@ def test_a_stale_read_gets_no_advice() -> None:
 
 def test_the_witness_has_the_read_that_shows_the_initial_value() -> None:
     result = verify(
-        build_sequential(("a", "get", None, "gold"), ("b", "get", None, "iron")), initial="unknown"
+        build_sequential(("a", "get", None, "gold"), ("a", "get", None, "iron")), initial="unknown"
     )
     [anomaly] = result.level_result("linearizable").anomalies
     assert anomaly.witness.operations == (0, 1)
@@ -357,3 +361,71 @@ def test_the_command_takes_a_json_value(tmp_path: Path) -> None:
     codes = {json.dumps("gold"): 0, "unknown": 0, "7": 1, "gold": 2, "null": 2}
     assert {text: dscheck("verify", path, "--initial", text).exit_code for text in codes} == codes
     assert verify(build_sequential(("a", "dequeue", None, 1), ("a", "dequeue", None, 2)), initial=[1, 2])
+
+
+def simulate(rng: random.Random, datatype: str) -> list[Op]:
+    """Return a linearizable run of three busy clients, in the order of completion."""
+    points = []
+    for process in range(3):
+        end = 0
+        for _ in range(15):
+            begin = end + 1
+            end = begin + rng.choice([1, 1, 9])
+            points.append((rng.choice([begin + 0.1, end - 0.1]), process, begin, end))
+    operations, state = [], 0
+    for number, (_, process, begin, end) in enumerate(sorted(points), 1):
+        if rng.random() < 0.5:
+            call = ("read", None, state)
+        elif datatype == "counter":
+            call, state = ("add", number, None), state + number
+        else:
+            call, state = ("write", number, None), number
+        operations.append(Op(process, *call, "x", begin, end, "ok"))
+    return sorted(operations, key=lambda one: one.end)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("datatype", ["register", "counter"])
+@pytest.mark.parametrize("time", ["begin", "end"])
+def test_calls_that_the_cut_has_lost_cause_no_false_alarm(datatype: str, time: str) -> None:
+    rng, excused = random.Random(0), 0
+    for _ in range(100):
+        window = [one for one in simulate(rng, datatype) if getattr(one, time) > 20]
+        result = verify(build(window), model=datatype, initial="unknown")
+        assert result.verdict is not Verdict.VIOLATED, f"{window}\n{result}"
+        excused += EXCUSED in str(result)
+    assert excused
+
+
+def test_a_partition_allows_for_calls_that_the_cut_has_lost(tmp_path: Path) -> None:
+    operations = [Op(0, "read", None, 1, "x", 0, 4, "ok"), Op(1, "read", None, 2, "x", 5, 9, "ok")]
+    write(build(operations), path := tmp_path / "run.jsonl")
+    assert verify_partitioned(path, model="register", initial="unknown").verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.parametrize(
+    ("model", "reads"), [("rw-register", (2, 1)), ("list-append", ((1, 2), (1,)))], ids=["registers", "lists"]
+)
+def test_without_real_time_reads_may_return_several_earlier_versions(model: str, reads: Any) -> None:
+    operations = [
+        Op(process, "txn", None, None, None, 100 * at, 100 * at + 1, "ok", (("r", "x", reads[process]),))
+        for at, process in enumerate([0, 0, 1])
+    ]
+    levels = ["strict-serializable", "serializable"]
+    result = verify(build(operations), model=model, initial="unknown", consistency=levels)
+    assert [result.level_result(level).verdict for level in levels] == [Verdict.VIOLATED, Verdict.UNDECIDED]
+
+
+def test_a_violation_after_the_beginning_gets_its_own_witness() -> None:
+    operations = [
+        Op(0, "read", None, 1, "x", 0, 4, "ok"),
+        Op(1, "read", None, 2, "x", 5, 9, "ok"),
+        Op(0, "write", 3, None, "x", 10, 14, "ok"),
+        Op(0, "write", 4, None, "x", 20, 24, "ok"),
+        Op(1, "read", None, 3, "x", 30, 34, "ok"),
+    ]
+    assert verify(build(operations[:-1]), initial="unknown").verdict is Verdict.UNDECIDED
+    result = verify(build(operations), initial="unknown", consistency=["linearizable"])
+    [anomaly] = result.level_result("linearizable").anomalies
+    assert 4 in anomaly.witness.operations
+    assert 0 not in anomaly.witness.operations

@@ -34,9 +34,9 @@ def excuse_violations(state: Interpretation, results: list[LevelResult], check: 
         if suspect.reading is None and suspect.keys != frozenset()
     ]
     causes: dict[str, str] = {}
-    if (state.excuses or on_keys) and (violated := _select_violated(results)):
+    if (state.excuses or on_keys) and (violated := select_violated(results)):
         rest = _without_excused(state, on_keys)
-        remaining = {} if rest is None else _select_violated(check(rest))
+        remaining = {} if rest is None else select_violated(check(rest))
         causes = {name: _name_cause(state, on_keys, violated[name]) for name in violated.keys() - remaining}
         results = [
             replace(remaining[one.level], account=one.account)
@@ -45,23 +45,26 @@ def excuse_violations(state: Interpretation, results: list[LevelResult], check: 
             for one in results
         ]
     for suspect in state.recorded.suspects:
-        if suspect.reading is not None and (open_levels := _select_violated(results).keys() - causes):
+        if suspect.reading is not None and (open_levels := select_violated(results).keys() - causes):
             with suppress(DscheckError):  # that reading does not fit the data type
                 other = state.decisions.apply_to(replace(suspect.reading(), hints=state.recorded.hints))
                 rest = _without_excused(other, on_keys)
-                remaining = {} if rest is None else _select_violated(check(rest))
+                remaining = {} if rest is None else select_violated(check(rest))
                 causes |= dict.fromkeys(open_levels - remaining.keys(), _describe([suspect]))
-
-    def excuse(result: LevelResult) -> LevelResult:
-        cause = causes[result.level]
-        if is_accepted:
-            return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}"))
-        return undecided_if_violated(result, f"{EXCUSED} {cause}")
-
-    return [excuse(result) if result.level in causes else result for result in results]
+    return [
+        excuse(result, causes[result.level], is_accepted=is_accepted) if result.level in causes else result
+        for result in results
+    ]
 
 
-def _select_violated(results: Iterable[LevelResult]) -> dict[str, LevelResult]:
+def excuse(result: LevelResult, cause: str, *, is_accepted: bool) -> LevelResult:
+    """Make a violation undecided, or add a warning if the user accepts what was left out."""
+    if is_accepted:
+        return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}"))
+    return undecided_if_violated(result, f"{EXCUSED} {cause}")
+
+
+def select_violated(results: Iterable[LevelResult]) -> dict[str, LevelResult]:
     return {result.level: result for result in results if result.verdict is Verdict.VIOLATED}
 
 

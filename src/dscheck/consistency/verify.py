@@ -23,7 +23,7 @@ from dscheck.consistency.checks import HistoryChecks
 from dscheck.consistency.clock_resolution import qualify_by_resolution
 from dscheck.consistency.excuses import excuse_violations
 from dscheck.consistency.implications import propagate_verdicts
-from dscheck.consistency.interpretation.passes import Interpretation, interpret
+from dscheck.consistency.interpretation.passes import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -38,6 +38,7 @@ from dscheck.consistency.out_of_core.verify import verify_out_of_core
 from dscheck.consistency.request import Request
 from dscheck.consistency.terminal import MEASURING_LEVELS
 from dscheck.consistency.unknown_initial.advice import add_advice
+from dscheck.consistency.unknown_initial.beginning import excuse_beginning
 from dscheck.consistency.vacuity import build_account
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.histories.history import History
@@ -46,7 +47,6 @@ from dscheck.histories.reading import Source
 from dscheck.histories.size_limits import size_limits
 from dscheck.histories.vocabulary import use_own_functions
 from dscheck.specifications.catalogue import by_name, is_own
-from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
@@ -140,7 +140,7 @@ def run(
     try:
         with (
             _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
-            use_own_functions(_has_undeclared_functions(request.model)),
+            use_own_functions(has_undeclared_functions(request.model)),
         ):
             history = to_history(source, **request.reader_options)
     except (LimitReached, MemoryError) as reached:
@@ -164,6 +164,7 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
             results = checks.check()
     except ABORT_EXCEPTIONS as error:
         return _build_unchecked(history, request, error)
+    results = excuse_beginning(state, results, checks.check_variant)
     results = add_advice(state, excuse_violations(state, results, checks.check_variant))
     account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
     account, results = clear_doubts(account, state, results, checks.check_variant)
@@ -200,12 +201,6 @@ def _build_unchecked(
     history: History, request: Request, error: KeyboardInterrupt | MemoryError
 ) -> Verification:
     return build_aborted(history, f"{describe_abort(error)} before anything was checked", request.consistency)
-
-
-def _has_undeclared_functions(model: str | Specification | None) -> bool:
-    if isinstance(model, Specification):
-        return is_own(model) and not declared_functions(model)
-    return ".py" in str(model)
 
 
 def _load_model(history: History, request: Request, clock: Budget) -> tuple[Request, CallForm]:

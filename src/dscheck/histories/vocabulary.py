@@ -77,8 +77,8 @@ class Vocabulary:
 _current: ContextVar[Vocabulary | None] = ContextVar("vocabulary", default=None)
 
 
-has_own_functions: Final = ContextVar("own functions", default=False)
-"""Whether the input is read for a user's specification."""
+has_own_functions: Final[ContextVar[bool | None]] = ContextVar("own functions", default=None)
+"""Whether the input is read for a user's specification; None if it is not read for a check."""
 
 
 @contextmanager

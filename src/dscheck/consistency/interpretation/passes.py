@@ -30,10 +30,12 @@ from dscheck.consistency.interpretation.locks import warn_of_foreign_release
 from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.request import Request
 from dscheck.histories.formats.encoding import from_json, to_json
-from dscheck.histories.history import FAIL, History
+from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.options import Excuse
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.histories.values import NIL
+from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
+from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
@@ -154,6 +156,30 @@ def _declare_initial(state: Interpretation) -> Interpretation:
     return state.change(lambda one: replace(one, hints=hints, account=replace(one.account, guesses=guesses)))
 
 
+def _move_values_to_results(state: Interpretation) -> Interpretation:
+    """A table's value column has the result of `take` in a queue, but may have its argument in a user's type.
+
+    A table that was read before its data type was known lists such functions.
+    """
+    names = state.history.hints.get("values_as_arguments")
+    if not isinstance(names, list | tuple) or has_undeclared_functions(state.decisions.model):
+        return state
+
+    def move(history: History) -> History:
+        rows = history.calls(*map(str, names)) & (history.result == NIL)
+        result = np.where(rows & (history.outcome == OK), history.argument, history.result)
+        return replace(history, argument=np.where(rows, NIL, history.argument), result=result)
+
+    return state.change(move)
+
+
+def has_undeclared_functions(model: str | Specification | None) -> bool:
+    """Return whether the data type is a user's, whose functions may have other meanings than their names."""
+    if isinstance(model, Specification):
+        return is_own(model) and not declared_functions(model)
+    return ".py" in str(model)
+
+
 def _leave_out_extras(state: Interpretation) -> Interpretation:
     decisions = state.decisions
     history, excuses = leave_out_extras(
@@ -268,6 +294,7 @@ _VALUE_PASSES: Final = (
 """The passes that change only `history`, and leave `recorded` as it is."""
 PASSES: Final = (
     _declare_initial,
+    _move_values_to_results,
     _leave_out_extras,
     _name_functions,
     _choose_levels,

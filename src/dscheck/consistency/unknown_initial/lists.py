@@ -56,21 +56,22 @@ class Lists:
         """Return the history without the initial elements. Messages still show the recorded lists."""
         micro = history.micro
         assert micro is not None
-        sizes = {key: len(self._list_items(code)) for key, code in chosen.items()}
+        sizes = {key: len(self.list_items(code)) for key, code in chosen.items()}
         values, column, stripped = AliasedValues.copy_from(history.values), micro.value.copy(), {}
         is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
         for index in np.flatnonzero(is_read & np.isin(micro.key, list(sizes))).tolist():
             code, size = int(column[index]), sizes[int(micro.key[index])]
             if size and (code, size) not in stripped:
-                stripped[code, size] = values.add_list(code, self._list_items(code)[size:])
+                stripped[code, size] = values.add_list(code, self.list_items(code)[size:])
             column[index] = stripped.get((code, size), code)
         return replace(history, micro=replace(micro, value=column), values=values)
 
     def _find_common_prefix(self, codes: set[int]) -> Sequence[int]:
-        columns = zip(*map(self._list_items, codes), strict=False)
+        columns = zip(*map(self.list_items, codes), strict=False)
         return [column[0] for column in takewhile(lambda column: len(set(column)) == 1, columns)]
 
-    def _list_items(self, code: int) -> Sequence[int]:
+    def list_items(self, code: int) -> Sequence[int]:
+        """Return the codes of a list's elements; none for any other value."""
         return self._values.item_codes(code) if COMPOUND <= code < ATOM else ()
 
     def _encode(self, items: Sequence[int]) -> int:

@@ -38,7 +38,7 @@ class Registers:
 
     def __init__(self, history: History) -> None:
         self._unseen = history.values.code(UNSEEN)
-        seen, written = list_observed(history), _list_written(history)
+        seen, written = list_observed(history), list_written(history)
         seen = Accesses(*(column[history.outcome[seen.row] == OK] for column in seen))
         keys = np.concatenate([seen.key, written.key])
         pair, pair_written = np.split(
@@ -129,7 +129,7 @@ def list_observed(history: History) -> Accesses:
     return _with_steps(history, seen, is_read=True)
 
 
-def _list_written(history: History) -> Accesses:
+def list_written(history: History) -> Accesses:
     """Return the values that operations tried to write, whatever their outcome."""
     writes = np.flatnonzero(history.calls(*OVERWRITES) & _mark_stepless(history))
     swaps, _, new = _list_swaps(history)

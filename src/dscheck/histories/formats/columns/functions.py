@@ -50,21 +50,27 @@ class Functions:
     names: Column
     declared: Mapping[str, Function]
     """The meaning of each name that a built-in data type has."""
+    deferred: tuple[str, ...] = ()
+    """The names whose value is kept as the argument, but is the result if the data type is built in."""
 
     @classmethod
-    def parse(cls, cells: Column) -> Functions:
+    def parse(cls, cells: Column, *, has_value_column: bool) -> Functions:
         names = cells.recode(_parse_name)
-        letters = {name: _LETTERS[name] for name in meanings(names.distinct) if name in _LETTERS}
-        if letters:
-            names = names.recode(lambda name: letters.get(name, name))
         declared = meanings(names.distinct)
-        if has_own_functions.get() or not _fit_one_type(set(names.distinct) - {""}):
-            declared = {
-                name: function
-                for name, function in declared.items()
-                if name in _ALWAYS_RETURNING or not (function.needs_result or function.value_is_result)
-            }
-        return cls(names, declared)
+        if letters := {name: _LETTERS[name] for name in declared if name in _LETTERS}:
+            names = names.recode(lambda name: letters.get(name, name))
+            declared = meanings(names.distinct)
+        is_own, fits = has_own_functions.get(), _fit_one_type(set(names.distinct) - {""})
+        is_open = is_own is None and fits and has_value_column
+        if fits and not is_own and not is_open:
+            return cls(names, declared)
+        certain = {
+            name: function
+            for name, function in declared.items()
+            if name in _ALWAYS_RETURNING or not (function.needs_result or function.value_is_result)
+        }
+        deferred = (name for name in declared if name not in certain and declared[name].value_is_result)
+        return cls(names, certain, tuple(deferred) if is_open else ())
 
     def mark(self, condition: Callable[[Function], bool]) -> Mask:
         """Return a mask of the rows whose function is declared, and meets the condition."""

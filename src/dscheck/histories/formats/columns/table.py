@@ -115,7 +115,8 @@ class Table:
     def calls(self) -> Functions:
         """The function of each row. A row of micro-operations without one is a `txn`."""
         if self.has("function"):
-            return Functions.parse(self.fields["function"].cells)
+            has_value_column = self.has("value") and not self.is_exact
+            return Functions.parse(self.fields["function"].cells, has_value_column=has_value_column)
         return Functions(Column.repeat("txn" if self.has("micro") else "", len(self.lines)), {})
 
     @cached_property

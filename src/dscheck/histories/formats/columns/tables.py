@@ -61,6 +61,8 @@ def read_table(table: Table) -> History:
     resolver = OutcomeResolver(result_column=_find_result_column(schema))
     operations = _ROW_READERS[schema.kind](schema, cells, resolver)
     history, rows = build_history(schema, cells, operations)
+    if deferred := schema.table.calls.deferred:
+        history = replace(history, hints={**history.hints, "values_as_arguments": list(deferred)})
     history = _separate_overlaps(schema, history)
     history = _with_other_readings(schema, cells, history, tuple(resolver.iter_omissions()))
     history = allow_expiry(schema.table, history, rows, operations.owners)
