@@ -194,10 +194,7 @@ def _iter_unread(
 ) -> Iterator[tuple[FieldPath, Callable[[], list[Any]]]]:
     """Yield the path of each field that was not read, and a function that returns its cells."""
     objects = [record if type(record) is dict else _merge_objects(record) for record in records]
-    names: dict[Any, Any] = {}
-    for one in objects:
-        names |= one
-    for name in names:
+    for name in _list_names(objects):
         if name in usage.read and name not in usage.nested:
             continue
         list_cells = partial(_list_cells, objects, name)
@@ -207,6 +204,17 @@ def _iter_unread(
             yield from _iter_unread(list_cells(), Usage(), (*path, name))
         else:
             yield (*path, name), list_cells
+
+
+def _list_names(objects: Sequence[dict[Any, Any]]) -> Iterable[Any]:
+    """Return the names of all fields, in the order of their first occurrence."""
+    count = len(set().union(*objects))
+    names: dict[Any, Any] = {}
+    for one in objects:
+        if len(names) == count:
+            break
+        names |= one
+    return names
 
 
 def _drop_pairs_from_text(record: dict[Any, Any]) -> dict[Any, Any]:

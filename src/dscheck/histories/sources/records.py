@@ -128,8 +128,11 @@ class RecordReader:
 
     def _split(self, block: bytes) -> Iterable[str]:
         self._report.check()
-        self._line_count += block.count(b"\n") + (not block.endswith(b"\n"))
-        return StringIO(block.decode(errors="replace"), newline="\n")
+        count = block.count(b"\n") + (not block.endswith(b"\n"))
+        self._line_count += count
+        text = block.decode(errors="replace")
+        lines = text.splitlines(keepends=True)  # faster, but it also splits at other characters
+        return lines if len(lines) == count else StringIO(text, newline="\n")
 
     def _parse(self, head: bytes) -> Iterator[Record]:
         self.format = "json"
