@@ -1,7 +1,6 @@
 """Measure `dscheck verify` on one history as services log it, against the same history in dscheck's format.
 
-The targets are at most three times the CPU time of dscheck's format, and 100,000 records a second with a
-mapping. The logs have two irrelevant columns, of which one is unique in each row.
+The logs have two irrelevant columns, of which one is unique in each row.
 
 python -m benchmarks.histories.logs [--rows 1_000_000] [--runs 3] [--folder DIR] [--case NAME]
 """

@@ -199,6 +199,15 @@ impl Cells {
         self.0.iter().map(|(_, text)| u8::from(text.is_empty())).collect()
     }
 
+    /// Marks the strings that have no digit, or a space beside two lower-case letters.
+    fn mark_prose(&self) -> Vec<u8> {
+        let is_word_edge =
+            |part: &[u8]| matches!(part, [b'a'..=b'z', b'a'..=b'z', b' '] | [b' ', b'a'..=b'z', b'a'..=b'z']);
+        let is_prose =
+            |text: &[u8]| !text.iter().any(u8::is_ascii_digit) || text.windows(3).any(is_word_edge);
+        self.0.iter().map(|(kind, text)| u8::from(kind == Kind::Text && is_prose(text.as_bytes()))).collect()
+    }
+
     /// Returns the value of each canonical integer, and the lowest 64-bit integer for any other cell.
     fn integers<'py>(&self, py: Python<'py>) -> PyResult<Buffer<'py>> {
         let values = self.0.iter().map(|(_, text)| parse_integer(text).unwrap_or(i64::MIN));

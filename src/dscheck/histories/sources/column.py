@@ -164,6 +164,11 @@ class Column(Sequence[Any]):
             return np.frombuffer(self.distinct.cells.mark_empty(), np.bool_)[self.codes]
         return self.map(lambda cell: cell is None or (isinstance(cell, str) and not cell), np.bool_)
 
+    def find_prose(self) -> npt.NDArray[np.intp]:
+        """Return the codes of the words and messages, as opposed to ids, numbers and dates."""
+        is_text = self.mark_type(str)[self.first_rows]
+        return np.flatnonzero(np.frombuffer(self._texts.mark_prose(), np.bool_) & is_text)
+
     def distinct_integers(self) -> tuple[Mask, npt.NDArray[np.int64]]:
         """Return a mask of the distinct cells that are 64-bit integers, and their values (else 0).
 

@@ -6,7 +6,6 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import islice
 from typing import Any, Final
 
 import numpy as np
@@ -27,8 +26,6 @@ _OTHER: Final = "#"
 """The word that stands for each of the remaining cells."""
 _IDENTIFIER: Final = re.compile(r"(?!.*([a-z]{2} | [a-z]{2})).*[0-9].*|\S{16,}", re.DOTALL)
 """An id, a number or a date, as opposed to a word or a message."""
-_DIGIT: Final = re.compile("[0-9]")
-_PHRASE: Final = re.compile("[a-z]{2} | [a-z]{2}")
 
 
 @dataclass(frozen=True)
@@ -79,21 +76,12 @@ class Field:
         counts = np.bincount(self.cells.codes)
         repeated = np.flatnonzero(counts > 1)
         frequent = repeated[np.argsort(-counts[repeated], kind="stable")[:_MAX_EXAMINED]]
-        frequent = np.concatenate([frequent, np.setdiff1d(self._find_texts(), frequent)])
+        prose = self.cells.find_prose()[:_MAX_EXAMINED]  # however rare: they may be errors
+        frequent = np.concatenate([frequent, np.setdiff1d(prose, frequent)])
         words = Column.of([_OTHER, *(_to_word(self.cells.distinct[code]) for code in frequent.tolist())])
         positions = np.zeros(len(counts), np.int32)
         positions[frequent] = np.arange(1, len(words))
         return words.take(positions[self.cells.codes])
-
-    def _find_texts(self) -> Rows:
-        """Return the codes of some words and messages among the ids, however rare they are."""
-        cells = zip(np.flatnonzero(~self.integers[0]).tolist(), self.non_integers, strict=True)
-        codes = (
-            code
-            for code, cell in cells
-            if type(cell) is str and (not _DIGIT.search(cell) or (" " in cell and _PHRASE.search(cell)))
-        )
-        return np.fromiter(islice(codes, _MAX_EXAMINED), np.intp)
 
     @cached_property
     def integers(self) -> tuple[Mask, npt.NDArray[np.int64]]:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
+from itertools import chain
 from typing import Any, Final
 
 import numpy as np
@@ -239,10 +240,8 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
     """Return the `Evidence` of each row, given its status."""
     unused = [column for column in unused if not _is_measure(column)]
     suspected = Column.repeat(None, len(statuses))
-    for column in () if "outcome" in table.named else unused:
-        for suggested in _iter_suspected(table, column):
-            suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
-    for suggested in _iter_errors_in_results(table, statuses):
+    by_column = (_iter_suspected(table, column) for column in unused if "outcome" not in table.named)
+    for suggested in chain(*by_column, _iter_errors_in_results(table, statuses)):
         suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
     rows = statuses.map(lambda status: status not in (None, Status.OK), np.bool_)
     rows = (rows | suspected.map(bool, np.bool_)) & ~_find_declared(table).map(bool, np.bool_)
