@@ -81,7 +81,50 @@ def as_call(call):
     return f"{prefix} {call['verb']}({arguments}) {reply} in {call['took']} us"
 
 
+def as_w3c_log(calls):
+    """The fields change half way, as after a restart."""
+    text = ["#Version: 1.0"]
+    for number, call in enumerate(calls):
+        day, time = date(call["start"] + call["took"]).removesuffix("+00:00").split("T")
+        cells = {"date": day, "time": time, "c-ip": f"10.0.0.{call['client']}", "s-port": 443}
+        cells |= {"cs-method": call["verb"].upper(), "cs-uri-stem": f"/{call['key']}"}
+        cells |= {"time-taken": call["took"], "x-value": call["value"] or "-"}
+        cells = cells if number < 20 else {"cs(User-Agent)": '"a b"', **cells}
+        text += [f"#Fields: {' '.join(cells)}"] if number in (0, 20) else []
+        text.append(" ".join(map(str, cells.values())))
+    return "\n".join(text)
+
+
+def as_fixed_widths(calls):
+    rows = [("Op", "Key", "Value", "Start", "End"), ["-" * 26] * 5]
+    for call in calls:
+        times = (date(time)[:26].replace("T", " ") for time in (call["start"], call["start"] + call["took"]))
+        rows.append((call["verb"], call["key"], call["value"] or "", *times))
+    return "\n".join([*(" ".join(f"{cell:<26}" for cell in row) for row in rows), "", "(45 rows affected)"])
+
+
+def as_arrows(calls):
+    events = []
+    for call in calls:
+        is_put, head = call["verb"] == "put", f"client {call['client']}"
+        request = f"put({call['key']}, {call['value']})" if is_put else f"get({call['key']})"
+        events.append(f"{date(call['start'])} {head} --> {request}")
+        reply = "nil" if is_put else call["value"] or "nil"
+        events.append(f"{date(call['start'] + call['took'])} {head} <-- {reply}")
+    return "\n".join(sorted(events))
+
+
+def with_decimal_commas(calls):
+    rows = [f"{c['verb']};{c['key']};{c['value'] or ''};{date(c['start'])};{c['took'] / 1e3}" for c in calls]
+    return "\n".join(["op;key;value;start;took_ms", *(",".join(row.rsplit(".", 1)) for row in rows)])
+
+
 SHAPES = {
+    "W3C": as_w3c_log,
+    "fixed widths": as_fixed_widths,
+    "arrows": as_arrows,
+    "decimal commas": with_decimal_commas,
+    "the newest first": lambda calls: lines(with_end_in_us)(calls[::-1]),
     "calls, and errors among the results": lines(as_call),
     "the end, and microseconds": lines(with_end_in_us),
     "the start, and seconds": lines(
@@ -191,8 +234,7 @@ def test_a_refusal_points_to_the_draft(tmp_path, shape):
     ],
 )
 def test_in_a_few_rows_the_client_is_not_confused_with_the_value(tmp_path, header, rows, field):
-    timed = [f"{row},{2 * number},{2 * number + 1}" for number, row in enumerate(rows)]
-    log, code, _ = draft(tmp_path, "\n".join([f"{header},start,end", *timed]))
+    log, code, _ = draft(tmp_path, as_table(header, rows))
     assert f'result = parse_value(record.get("{field}"))' in code.read_text()
     assert verify(log, mapping=code, ignore="who")
 
@@ -255,3 +297,75 @@ def test_a_result_that_may_be_an_error_or_a_wrong_value_is_an_unanswered_questio
 def test_the_log_level_shows_that_a_result_is_an_error(tmp_path, reply, level, exit_code):
     log, code, _ = draft(tmp_path, with_reply(reply, level))
     assert verify(log, mapping=code).exit_code == exit_code, code.read_text()
+
+
+def as_table(header, rows):
+    """A table of calls that follow each other."""
+    timed = [f"{row},{2 * number},{2 * number + 1}" for number, row in enumerate(rows)]
+    return "\n".join([f"{header},start,end", *timed])
+
+
+def check_draft(folder, text):
+    log, code, _ = draft(folder, text)
+    return verify(log, mapping=code)
+
+
+@pytest.mark.parametrize(("status", "exit_code"), [(200, 0), (404, 1)])
+def test_a_log_without_contents_is_a_set_of_paths(tmp_path, status, exit_code):
+    rows = ["HEAD,/b/x,404", "PUT,/b/x,200", "PUT,/b/y,200", "DELETE,/b/y,204", f"HEAD,/b/x,{status}"]
+    assert check_draft(tmp_path, as_table("method,url,status", rows)).exit_code == exit_code
+
+
+@pytest.mark.parametrize(
+    ("taken", "exit_code"), [((5, 1, 9, 3), 0), ((5, 1, 9, 9), 1), ((1, 3, 5, 9), 3), ((9, 5, 3, 1), 3)]
+)
+def test_offer_and_poll_are_a_queue_unless_the_elements_leave_sorted(tmp_path, taken, exit_code):
+    rows = [*(f"offer,{value}" for value in (5, 1, 9, 3)), *(f"poll,{value}" for value in taken)]
+    assert check_draft(tmp_path, as_table("op,value", rows)).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("second", "exit_code"), [("b", 0), ("c", 1)])
+def test_records_with_offsets_are_those_of_a_log(tmp_path, second, exit_code):
+    messages = [{"offset": 0, "body": "a"}, {"offset": 1, "body": second}]
+    calls = [{"op": "produce", "body": body, "offset": offset} for offset, body in enumerate("abc")]
+    calls.append({"op": "fetch", "batch": messages})
+    records = [{"client": 1, **call, "start": 2 * at, "end": 2 * at + 1} for at, call in enumerate(calls)]
+    assert check_draft(tmp_path, lines(json.dumps)(records)).exit_code == exit_code
+
+
+@pytest.mark.parametrize("reads", [["get,b,2,200", "get,c,,404"], ["get,b,2,200", "get,a,3,200"]])
+def test_a_key_with_the_name_of_a_value_causes_no_false_alarm(tmp_path, reads):
+    rows = ["put,a,1,200", "put,b,2,200", "put,a,3,200", *reads]
+    assert check_draft(tmp_path, as_table("op,item,content,status", rows)).exit_code in (0, 3)
+
+
+@pytest.mark.parametrize("header", ["path", "zzz", "ClientRequestURI"])
+def test_a_key_that_few_reads_show_causes_no_false_alarm(tmp_path, header):
+    rows = ["put,/a,1", "get,/b,", "put,/b,2", "get,/c,", "put,/a,3", "get,/b,2"]
+    rows = rows if header == "ClientRequestURI" else [row.replace("/", "") for row in rows]
+    assert check_draft(tmp_path, as_table(f"op,{header},value", rows)).exit_code in (0, 3)
+
+
+def test_a_log_level_in_a_table_does_not_show_that_its_time_is_the_end(tmp_path):
+    """As ends, the times let the last read overlap the second write."""
+    rows = ["put,1,1000,5", "put,2,1010,5", "get,1,1020,30"]
+    text = "\n".join(["level,op,value,time,took_ms", *(f"info,{r.replace(',10', ',17419444130')}" for r in rows)])
+    assert check_draft(tmp_path, text).exit_code == 3
+
+
+def test_a_port_is_no_duration_in_seconds(tmp_path):
+    _, code, _ = draft(tmp_path, as_w3c_log(simulate(is_stale=False)))
+    assert 'duration=record.get("time-taken")' in code.read_text()
+
+
+@pytest.mark.parametrize(
+    ("text", "problem"),
+    [
+        ("#Fields: op value\nput 1\nget", "line 3: the line has 1 cell, but the header has 2"),
+        ("op  value\n--- -----\nput 1\nwrite 1", "line 4: the row is not aligned"),
+    ],
+)
+def test_a_damaged_row_of_a_table_with_spaces_is_an_error(tmp_path, text, problem):
+    (tmp_path / "service.log").write_text(text + "\n")
+    result = dscheck("verify", tmp_path / "service.log", "--draft-mapping", "-")
+    assert (result.exit_code, problem in result.output) == (4, True), result.output

@@ -15,6 +15,8 @@ _NAME_FIELDS: Final = ("key", "name", "field", "Key", "Name")
 _VALUE_FIELDS: Final = ("value", "Value")
 _URL: Final = re.compile(r"(?:[a-z][a-z0-9+.-]*+://[^/\s?]*+)?+(/[^\s?]*+)(?:\?(\S*+))?+")
 _QUERY: Final = re.compile(r"[\w.%-]++=[^\s&]*+(?:&[\w.%-]++=[^\s&]*+)++")
+_NUMBERED: Final = re.compile(r"[A-Z_]++/\d{3}")
+"""A label and a status, such as `TCP_MISS/200`."""
 _DATE: Final = r"\d{4}[-/]\d\d[-/]\d\d \d\d:[\d:]++(?:[.,]\d++)?+(?: ?[+-][\d:]{2,5}|Z)?+(?![^\s|])"
 _BRACKETS: Final = reduce(lambda inner, _: rf"[\[{{](?:[^\[\]{{}}]++|{inner})*+[\]}}]", range(4), "(?!)")
 """Square or curly brackets, nested up to four deep."""
@@ -25,7 +27,9 @@ _WORD: Final = re.compile(
     rf"""|({_DATE}|{_DURATION}|[^\s|]++)|(?(1)|(?!)))"""
 )
 """An optional name, and then a quoted or bracketed word, a call, a word in parentheses, or a plain word."""
-_REPLY_MARKS: Final = frozenset(("=>", "->", "<-", "<--", "returned", "threw", "raised", "error:"))
+RESULT_MARKS: Final = frozenset(("=>", "->", "<-", "<--", "returned"))
+_REPLY_MARKS: Final = RESULT_MARKS | {"threw", "raised", "error:"}
+_TAGGED: Final = re.compile(r"\{:?(ok|error), ?(.+)\}")
 _ELAPSED: Final = re.compile(r"\d[\d.]*+ ?[mnuµ]?s")
 
 
@@ -46,6 +50,8 @@ def split_fields(value: Any) -> dict[Any, Any]:
         return {**dict(enumerate(segments)), **dict(parse_qsl(url[2] or "", keep_blank_values=True))}
     if _QUERY.fullmatch(text):
         return dict(parse_qsl(text, keep_blank_values=True))
+    if _NUMBERED.fullmatch(text):
+        return dict(enumerate(text.split("/")))
     return _split_words(text)
 
 
@@ -98,12 +104,19 @@ def _name_replies(words: list[_Word]) -> Iterator[_Word]:
             if mark.startswith("<"):  # it also distinguishes a return from an invocation
                 yield word
         elif mark:
-            yield word._replace(name=mark)
+            yield _name_reply(word, mark)
             mark = ""
         elif has_reply and not word.name and _ELAPSED.fullmatch(word.plain or word.parenthesised):
             yield word._replace(name="duration", plain=word.plain or word.parenthesised)
         else:
             yield word
+
+
+def _name_reply(word: _Word, mark: str) -> _Word:
+    """Name a reply. Erlang's `{ok, 5}` is the result 5, and `{error, timeout}` is an error."""
+    if tagged := _TAGGED.fullmatch(word.bracketed):
+        return word._replace(name=mark if tagged[1] == "ok" else "error", bracketed="", plain=tagged[2])
+    return word._replace(name=mark)
 
 
 def _read_value(word: _Word) -> str:

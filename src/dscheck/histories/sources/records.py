@@ -26,6 +26,12 @@ from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
 from dscheck.histories.normalize.text import is_binary, normalise_text
 from dscheck.histories.sources.json_paths import find_items, iter_fields, list_record_paths
 from dscheck.histories.sources.rows import Header, find_header, take_first_line
+from dscheck.histories.sources.spaced_tables import (
+    has_fixed_widths,
+    is_w3c_log,
+    iter_fixed_width_records,
+    iter_w3c_records,
+)
 from dscheck.histories.sources.table_records import (
     SKIP_FIX,
     Record,
@@ -71,7 +77,7 @@ class RecordReader:
     def __init__(self, name: str, source: Path | Sequence[Any], options: ReadOptions) -> None:
         self.name, self._source, self._options = name, source, options
         self.format = "records"
-        """Once reading has begun: json, table, logfmt or text; or records, if they come from Python."""
+        """Once reading has begun: json, table, w3c, logfmt or text; or records, if they come from Python."""
         self.other_fields: dict[str, Any] = {}
         """After reading a single JSON value: its fields beside the path of the option `records`."""
         self._report = Report(Path(name))
@@ -143,6 +149,12 @@ class RecordReader:
         start = list(islice(self._lines, _SAMPLE_LINES))
         lines = chain(start, self._lines)
         sample = [line for line in head.split(b"\n", _SAMPLE_LINES)[:_SAMPLE_LINES] if line.strip()]
+        if self._options.keeps_prefix and is_w3c_log(start):
+            self.format = "w3c"
+            return iter_w3c_records(lines, self._report)
+        if self._options.keeps_prefix and has_fixed_widths(start):
+            self.format = "table"
+            return iter_fixed_width_records(lines, self._report)
         if header := self._find_header(start):
             self.format = "table"
             return iter_text_records(start, lines, header, self._report)

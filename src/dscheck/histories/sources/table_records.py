@@ -23,7 +23,7 @@ Record = tuple[int, Any]
 SKIP_FIX: Final = "repair it, or skip such lines with {ignore_lines=REGEX}"
 _NAME: Final = re.compile(r"(?:[@$#]?[^\W\d][\w.@/%()\[\]:-]*+(?: [^\s\d=]\S*+){0,3}|#)?")
 """A plausible header: nothing, or a few words of which none begins with a digit."""
-_REMARK: Final = re.compile(r"\(\d+ rows?\)|\d+ rows? in set\b.*|Time: [\d.]+ ms.*|#(\s.*)?")
+REMARK: Final = re.compile(r"\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|Time: [\d.]+ ms.*|#(\s.*)?")
 """A comment, or the footer of a database's shell."""
 _DIGIT: Final = re.compile(r"\d")
 
@@ -41,7 +41,7 @@ def load_binary_table(path: Path, head: bytes, table: str | None) -> Rows | None
 
 def iter_loaded_records(rows: Rows) -> Iterator[Record]:
     """Yield the cells of each row by header, without the empty ones."""
-    names = _name_columns(rows.headers)
+    names = name_columns(rows.headers)
     for line, cells in zip(rows.lines, zip(*rows.columns, strict=True), strict=True):
         pairs = zip(names, cells, strict=True)
         yield line, {name: cell for name, cell in pairs if cell is not None and cell != ""}
@@ -57,7 +57,7 @@ def detect_header(lines: Sequence[str]) -> Header | None:
     with suppress(HistoryError):  # the lines may end inside a quoted cell
         for _, row in split_rows(iter(lines), header):
             cells = [cell.strip() for cell in row]
-            if any(cells) and cells != names and not _REMARK.fullmatch(cells[0]):
+            if any(cells) and cells != names and not REMARK.fullmatch(cells[0]):
                 rows.append(cells)
     fitting = [row for row in rows if len(row) == len(names)]
     if 2 * len(fitting) <= len(rows) or len(fitting) < header.offset - 10:
@@ -82,7 +82,7 @@ def iter_text_records(
     titles = [line for line in start[: header.offset] if line.strip(" \t\r\n,;") and not is_decoration(line)]
     report.dropped[NO_RECORD] += len(titles)
     headers = [name.strip() for name in header.names]
-    names, width = _name_columns(headers), len(headers)
+    names, width = name_columns(headers), len(headers)
     for line, row in split_rows(lines, header):
         cells = list(map(str.strip, row))
         if cells == headers:
@@ -93,14 +93,14 @@ def iter_text_records(
                 record = {name: cell for name, cell in record.items() if cell}
             if record:
                 yield line, record
-        elif any(cells) and _REMARK.fullmatch(cells[0]):
+        elif any(cells) and REMARK.fullmatch(cells[0]):
             report.dropped[NO_RECORD] += 1
         elif any(cells) and not is_decoration(cells[0]):
             problem = f"the row has {plural(len(cells), 'cell')}, but the header has {width}"
             raise HistoryError(problem, line=line, fix=SKIP_FIX)
 
 
-def _name_columns(headers: Sequence[str]) -> list[str]:
+def name_columns(headers: Sequence[str]) -> list[str]:
     """Return the headers. The last of several equal ones keeps its name; the others get their position."""
     stripped = [header.strip() for header in headers]
     last = {name: index for index, name in enumerate(stripped)}

@@ -136,9 +136,13 @@ def _iter_key_questions(table: Table, unused: Sequence[Field]) -> Iterator[Histo
         yield HistoryError(problem, fix=fix)
         return
     for column in unused:
-        is_key_header = column.names & _KEYS and column.names <= _KEYS | {"id", "no", "number"}
-        if is_key_header and count_groups(column.cells.codes[column.filled]) > 1:
+        if is_key_header(column.names) and count_groups(column.cells.codes[column.filled]) > 1:
             yield _ask_role(column, "key")
+
+
+def is_key_header(words: set[str]) -> bool:
+    """Return whether the words of a header may name the object of an operation, as in `doc_id`."""
+    return bool(words & _KEYS) and words <= _KEYS | {"id", "no", "number"}
 
 
 def _ask_role(column: Field, role: str) -> HistoryError:

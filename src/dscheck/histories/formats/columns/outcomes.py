@@ -138,6 +138,7 @@ class OutcomeResolver:
 
     def _resolve_ambiguous(self, status: Status, case: Case, count: int) -> RowOutcome:
         name, function = case.name, case.function
+        is_read = function is not None and function.effect is Effect.READ
         remedy = (
             "write ok, fail or info as the outcome, and null for a read that found nothing, "
             f"or use {format_option('outcomes', 'STATUS=ok|fail|unknown|absent')}"
@@ -151,12 +152,13 @@ class OutcomeResolver:
             if function and function.needs_result:
                 return RowOutcome(OK)
             return RowOutcome(INFO if self._is_unknown(f"{name} was only accepted", remedy, count) else OK)
+        if status is Status.NOT_FOUND and function and function.result is ResultKind.BOOLEAN and is_read:
+            return RowOutcome(OK, (False,))
         if status not in (Status.REJECTED, Status.UNSENT) and (result := _get_empty_result(function)):
             reason = f"{name} may have found nothing"
             if status is not Status.NOT_FOUND and self._is_unknown(reason, remedy, count):
                 return RowOutcome(INFO)
             return RowOutcome(OK, result)
-        is_read = function is not None and function.effect is Effect.READ
         if is_read or self._is_unknown(f"{name} may have been rejected", remedy, count):
             return RowOutcome(INFO)
         is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW

@@ -10,7 +10,9 @@ guess until the user has seen it: each one that is in doubt is a comment in the 
 # outcomes   the outcome and the error
 # series     parses the fields that may be times or durations
 # intervals  the times, their units, and the process
-# values     the arguments, the results and the key
+# queues     a queue, a priority queue, or a log with offsets
+# values     the arguments and the results
+# keys       the key
 # conditions the fields that make a write conditional
 # writing    the source code of the mapping
 # drafting   makes the guesses, writes the mapping, and tries it

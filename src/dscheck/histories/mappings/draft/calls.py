@@ -26,9 +26,18 @@ _COMMANDS: Final = {
     "update": "write",
     "replace": "write",
     "recv": "receive",
+    "lpush": "push_front",
+    "rpush": "push_back",
+    "lpop": "pop_front",
+    "rpop": "pop_back",
+    "allocate": "generate",
     "compare_and_swap": "cas",
+    "compare_exchange": "cas",
 }
 """The functions that some commands of Redis and SQL, and some other verbs, stand for."""
+_EXISTENCE: Final = {"PUT": "add", "DELETE": "remove", "HEAD": "contains"}
+"""Without GET, a log shows no content: the objects that exist are the elements of a set."""
+_ARROWS: Final = {"->": "call", "-->": "call", "<-": "return", "<--": "return"}
 
 
 def guess_calls(guesses: Guesses) -> None:
@@ -83,7 +92,7 @@ def _score_function(field: Field) -> tuple[float, ...]:
         return ()
     if dict in map(type, field.cells):
         return ()
-    names = {text: name for text in counts if (name := _find_function(text))}
+    names = {text: name for text in counts if (name := _find_function(text) or _EXISTENCE.get(text))}
     known, distinct = sum(counts[text] for text in names), len(set(names.values()))
     is_named = field.role == "function"
     has_operands = len(names) > 3 * distinct or any(re.search(r"\w\(|\d", text) for text in names)
@@ -97,6 +106,9 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
     """Name the functions. An unknown text is one too, if its records have the fields of an operation."""
     texts = list(dict.fromkeys(filter(None, field.texts)))
     names = {text: name for text in texts if (name := _find_function(text))}
+    if "HEAD" in texts and _EXISTENCE.keys() >= set(texts):
+        names, guesses.has_only_existence = {text: _EXISTENCE[text] for text in texts}, True
+        guesses.questions.append("Are the objects that exist the elements of a set? The log has no GET.")
     known = [row for row, text in enumerate(field.texts) if text in names]
     usual = [one for one in guesses.sample.fields if one.share_filled(known) == 1 and not one.overlaps(field)]
     for text in texts:
@@ -106,12 +118,7 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
             guesses.questions.append(f"Which function is {text[:60]!r}? Name it in FUNCTIONS.")
     if renamed := _fit_to_store(set(names.values())):
         names = {text: renamed[name] for text, name in names.items()}
-        guesses.questions.append("Are the FUNCTIONS those of a key-value store?")
-    as_queue = match_functions(names.values(), "queue")
-    is_also_log = len(as_queue) == len(match_functions(names.values(), "log")) == len(set(names.values()))
-    if is_also_log and not any("offset" in one.words for one in guesses.sample.fields):
-        names = {text: as_queue[name].name for text, name in names.items()}
-        guesses.questions.append("Are the FUNCTIONS those of a queue, rather than of a log with offsets?")
+        guesses.questions.append("Are the FUNCTIONS right? No data type has all of the log's own names.")
     guesses.function_names = names
     guesses.meanings = meanings(names.values())
 
@@ -120,7 +127,8 @@ def _fit_to_store(names: set[str]) -> dict[str, str]:
     """Rename functions such as `get` and `insert`, which no one data type has, to those of a store."""
     if any(len(match_functions(names, datatype)) == len(names) for datatype in SPECIFICATIONS):
         return {}
-    store = {one.effect: one.name for one in reversed(declared_functions("kv").values())}
+    datatype = "bank" if "transfer" in names else "kv"
+    store = {one.effect: one.name for one in reversed(declared_functions(datatype).values())}
     renamed = {name: store.get(one.effect, name) for name in names for one in possible_meanings(name)[:1]}
     return (
         renamed if len(set(renamed.values())) == len(names) and store[Effect.READ] in renamed.values() else {}
@@ -156,7 +164,7 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
     if len(texts) == 2 and len(own) == 1 and field.texts.count(*own) == len(guesses.calls):
         return [*own], [*(texts.keys() - own)]  # only invocations have a function
     for text in texts:
-        words = {word.lower() for word in _WORD.findall(text)} - set(guesses.meanings)
+        words = {word.lower() for word in _WORD.findall(_ARROWS.get(text, text))} - set(guesses.meanings)
         if words & RETURNS or any(map(lookup_status, words)):
             returns.append(text)
         elif words & CALLS:

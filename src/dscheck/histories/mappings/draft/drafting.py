@@ -4,19 +4,33 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.mappings.draft.calls import guess_calls
 from dscheck.histories.mappings.draft.conditions import guess_condition
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
+from dscheck.histories.mappings.draft.keys import guess_key
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
+from dscheck.histories.mappings.draft.queues import check_queue_order, guess_queue
 from dscheck.histories.mappings.draft.sample import take_sample
 from dscheck.histories.mappings.draft.values import guess_values
 from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
 from dscheck.histories.mappings.reading import read_mapped
 from dscheck.histories.sources.records import ReadOptions
+
+_STEPS: Final = (
+    guess_calls,
+    guess_outcome,
+    guess_times,
+    guess_queue,
+    guess_values,
+    guess_key,
+    check_queue_order,
+    guess_condition,
+    explain_outcome,
+)
 
 
 class Draft(NamedTuple):
@@ -28,7 +42,7 @@ class Draft(NamedTuple):
 def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
     guesses = Guesses(take_sample(paths, options._replace(keeps_prefix=True)))
-    for guess in (guess_calls, guess_outcome, guess_times, guess_values, guess_condition, explain_outcome):
+    for guess in _STEPS:
         guess(guesses)
     code, unread = write_code(guesses)
     doubts = [one for one in _try_code(code, guesses.sample.values) if "unanswered=" not in one]

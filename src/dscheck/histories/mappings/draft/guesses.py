@@ -33,6 +33,14 @@ class Reply(NamedTuple):
     """The texts of the marker in the records of errors."""
 
 
+class Messages(NamedTuple):
+    """The field with the list that a poll of a log returns, and two names in each of its objects."""
+
+    field: Field
+    offset: str
+    value: str
+
+
 @dataclass
 class Guesses:
     """The meaning of a sample's fields, as far as it has been guessed."""
@@ -58,6 +66,11 @@ class Guesses:
     results: dict[str, Field] = field(default_factory=dict)
     condition: Condition | None = None
     reply: Reply | None = None
+    messages: Messages | None = None
+    may_have_priorities: bool = False
+    """Whether the names of a queue's functions are also those of a priority queue."""
+    has_only_existence: bool = False
+    """Whether the functions are HTTP's methods, and the log shows only which objects exist."""
     questions: list[str] = field(default_factory=list)
     unanswered: list[str] = field(default_factory=list)
     """The questions on which the sample has too little evidence for any verdict."""

@@ -17,7 +17,7 @@ import numpy.typing as npt
 from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.formats.columns.statuses import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
-from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.sample import URL, Field
 from dscheck.histories.mappings.draft.series import (
     END_WORDS,
     START_WORDS,
@@ -146,7 +146,7 @@ def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
         reading.names,
         round(log10(max(length, 1) / max(extent, 1)) * 3),
         -min((share for field, share in overlaps.items() if _is_evidence(field, groups)), default=0),
-        share_rising(reading.ends, reading.tolerance) == 1,
+        _is_sorted_by_end(reading),
         -reading.tolerance,
         float(np.nansum(reading.spans)) // (count * max(reading.tolerance, 1) / 10),
         -float(np.nanmin(reading.starts)),  # a collector's time stamp is later than the program's own
@@ -163,11 +163,20 @@ def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
         own = _share_overlapping(reading, groups[field])
         if own < _MAX_OVERLAP and own < _share_overlapping(other, groups[field]):
             return True
-    if share_rising(reading.ends, reading.tolerance) < 1:
+    if not _is_sorted_by_end(reading):
         return False
+    is_other_unsorted = not _is_sorted_by_end(other)
     if "invoked" in reading.series:  # the times are out of order, and adding the durations sorts them
-        return share_rising(other.ends, other.tolerance) < 1
-    return guesses.sample.is_log  # an export may be sorted by the start
+        return is_other_unsorted
+    time, sample = reading.series["returned"].field, guesses.sample
+    begins_a_line = len(time.path) > 1 and time.path[-1] == 0
+    # a line is written at the end, but an export may be sorted by the start
+    return sample.has_lines or begins_a_line or (sample.has_levels and is_other_unsorted)
+
+
+def _is_sorted_by_end(reading: _Intervals) -> bool:
+    """Return whether the operations are in the order of completion, or in the reverse of it."""
+    return any(share_rising(ends, reading.tolerance) == 1 for ends in (reading.ends, reading.ends[::-1]))
 
 
 def _iter_questions(reading: _Intervals) -> Iterator[str]:
@@ -192,6 +201,8 @@ def _share_overlapping(intervals: _Intervals, clients: npt.NDArray[np.intp]) -> 
 
 def _names_clients(field: Field) -> int:
     """Return 2 for the name of a client, 1 for an address, which several may share, and otherwise 0."""
+    if any(map(URL.match, field.texts)):  # as in ClientRequestURI
+        return 0
     if field.role == "process" or field.words & _CLIENT_WORDS:
         return 2
     return int(bool(field.words & _ADDRESS_WORDS) or all(text.count(".") == 3 for text in field.texts))

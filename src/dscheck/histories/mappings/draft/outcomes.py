@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -30,6 +31,8 @@ from dscheck.specifications.functions import ArgumentKind
 
 _NEVER_APPLIED: Final = ("400", "401", "403", "429")
 """HTTP statuses of requests that were turned away, and say nothing about the data."""
+_TURNED_AWAY: Final = re.compile(r"^(refused|rejected|eagain)\b|too.?many.?requests|rate.?limit|throttl")
+"""The same in words."""
 _ERROR_NAMES: Final = split_words("error err errno exception failure threw thrown raised")
 _LEVELS: Final = split_words("debug info warn warning error")
 _MAX_UNNAMED_WORDS: Final = 5
@@ -103,7 +106,7 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         status = classify_code(field.words, word) if is_code else None
         if is_timeout_error(word) or status is Status.UNKNOWN:
             guesses.outcomes[text] = "unknown"
-        elif REFUSED_CONNECTION.search(word) or (is_code and word == "111"):  # ECONNREFUSED
+        elif REFUSED_CONNECTION.search(word) or _TURNED_AWAY.search(word) or (is_code and word == "111"):
             guesses.outcomes[text] = "fail"
         elif text in of_writes:
             guesses.outcomes[text] = "failure"
@@ -166,6 +169,11 @@ def _guess_flag(guesses: Guesses) -> None:
         guesses.questions.append("Did every operation succeed? No field seems to be the outcome.")
 
 
+def is_unsuccessful(text: str) -> bool:
+    """Return whether a text is a status other than success, whatever its field."""
+    return _lookup(text) not in (None, Status.OK, Status.ACCEPTED, Status.NEGATIVE)
+
+
 def _lookup(text: str) -> Status | None:
     return lookup_status(normalise_word(text))
 
@@ -183,9 +191,9 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
         is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
     if words.keys() <= _LEVELS:
         return ()
-    is_named = is_named or ("ok" in words and len(words) <= _MAX_UNNAMED_WORDS)
-    is_full = field.share_filled(rows) > 0.5
-    return (is_known, is_named, len(words)) if is_known or (is_named and is_full) else ()
+    says_ok = "ok" in words and len(words) <= _MAX_UNNAMED_WORDS and not field.is_reply
+    is_likely = (is_named or says_ok) and field.share_filled(rows) > 0.5
+    return (is_known, is_named, says_ok, len(words)) if is_known or is_likely else ()
 
 
 def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
@@ -195,4 +203,5 @@ def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
         ERROR_TEXT.search(text) or PLAINLY_MISSING.search(text) for text in map(str.lower, texts)
     )
     is_problem = bool(texts) and 2 * len(texts) < len(rows) and are_errors
-    return (is_problem, is_named, len(texts)) if is_problem or (is_named and texts) else ()
+    is_level = _LEVELS.issuperset(map(str.lower, texts))
+    return (not is_level, is_problem, is_named, len(texts)) if is_problem or (is_named and texts) else ()

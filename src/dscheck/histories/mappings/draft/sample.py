@@ -16,13 +16,16 @@ from dscheck.histories.files import read_head
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.mapping import assign_roles, split_header
 from dscheck.histories.mappings.fields import FieldPath, parse_value
-from dscheck.histories.mappings.splitting import split_fields
+from dscheck.histories.mappings.splitting import RESULT_MARKS, split_fields
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 
 MAX_WORDS: Final = 40
 """A field with more distinct texts holds no functions, events or outcomes."""
+URL: Final = re.compile(r"/|\w++://")
+"""The start of a URL or a path."""
 _ARRAY: Final = re.compile(rb"\s*+\[\s*+[{\[]")
+_NUMBER_WITH_COMMA: Final = re.compile(r"[0-9]++(?:,([0-9]++))?+")
 _MAX_RECORDS: Final = 2_000
 _MAX_NAMES: Final = 80
 """The most fields that are taken from one object or text."""
@@ -50,6 +53,11 @@ class Field:
         """The words of its own name. A word of a text has none."""
         return split_header(self.path[-1].rpartition(".")[2]) if isinstance(self.path[-1], str) else set()
 
+    @property
+    def is_reply(self) -> bool:
+        """Whether it is the word after an arrow, or after `returned`."""
+        return self.path[-1] in RESULT_MARKS
+
     @cached_property
     def role(self) -> str | None:
         """The role that its name would give it in a table."""
@@ -60,6 +68,12 @@ class Field:
     def texts(self) -> list[str]:
         """The cells as text; "" for one that is absent, empty, null or a dash."""
         return ["" if is_empty(cell) or cell == "-" else str(cell) for cell in self.cells]
+
+    @cached_property
+    def has_decimal_commas(self) -> bool:
+        """Whether its cells are numbers with commas, of which one cannot separate thousands."""
+        numbers = [_NUMBER_WITH_COMMA.fullmatch(text) for text in self.texts if text]
+        return all(numbers) and any(number and len(number[1] or "000") != 3 for number in numbers)
 
     def at(self, rows: Iterable[int]) -> list[str]:
         """Return the texts of some records."""
@@ -84,8 +98,9 @@ class Sample(NamedTuple):
     records: str | None
     """Their path in the file's JSON values, if they are nested."""
     has_list_records: bool
-    is_log: bool
-    """Whether it has a line for each record and is no table, or else has log levels."""
+    has_lines: bool
+    """Whether it has a line for each record, and is no table."""
+    has_levels: bool
     values: list[Any]
     """The JSON values or records that it was taken from."""
 
@@ -108,14 +123,14 @@ def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
         raise HistoryError("the file has no records with fields", file=paths[0])
     fields = list(_iter_fields(objects, ()))
     has_lines = log.format != "table" and not nested_path and not _ARRAY.match(read_head(paths[0]))
-    is_log = has_lines or any({"info", "debug"} & {text.lower() for text in one.texts} for one in fields)
-    return Sample(fields, len(objects), nested_path, has_lists, is_log, values)
+    has_levels = any({"info", "debug"} & {text.lower() for text in one.texts} for one in fields)
+    return Sample(fields, len(objects), nested_path, has_lists, has_lines, has_levels, values)
 
 
 def _find_nested_records(values: Sequence[Any]) -> str | None:
     """Return the path of the list that holds the records, if the values only wrap them.
 
-    That is the outermost list whose items have a function, or else the longest one.
+    That is the outermost list whose items have a function, or else the longest one that groups records.
     """
     if len(values) > 1 and _have_functions(values):
         return None
@@ -124,7 +139,8 @@ def _find_nested_records(values: Sequence[Any]) -> str | None:
     lists = {
         path: items for path, items in lists.items() if len(items) >= len(values) and not _are_pairs(items)
     }
-    longest = max(reversed(lists), key=lambda path: len(lists[path]), default=None)
+    longer = [path for path in reversed(lists) if len(values) == 1 or len(lists[path]) > len(values)]
+    longest = max(longer, key=lambda path: len(lists[path]), default=None)
     return next((path for path, items in lists.items() if _have_functions(items)), longest)
 
 
@@ -155,6 +171,8 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
     for name in names:
         field = Field((*path, name), [one.get(name) for one in objects])
         parts = list(map(_split, field.cells)) if len(path) < _MAX_DEPTH else []
+        if parts and all(cell is None or _is_one_object(cell) for cell in field.cells):
+            parts = list(map(split_fields, field.cells))
         if field.path == ("text",) and len(names) > 1:  # logfmt, whose pairs are fields already
             parts = [{at: word for at, word in part.items() if at not in names} for part in parts]
         field = _join_instant(field, parts) or field
@@ -162,6 +180,10 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
         yield field
         if field.is_group:
             yield from _iter_fields(parts, field.path)
+
+
+def _is_one_object(cell: Any) -> bool:
+    return type(cell) is list and len(cell) == 1 and type(cell[0]) is dict
 
 
 def _join_instant(field: Field, parts: Sequence[dict[Any, Any]]) -> Field | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,6 +23,8 @@ Numbers = npt.NDArray[np.float64]
 
 START_WORDS: Final = split_words("start started begin began invoke invoked call sent request req")
 END_WORDS: Final = split_words("end ended finish finished return returned done stop completed")
+_BOUND_WORDS: Final = split_words("start started begin end ended finished")
+"""With a unit these name a time, while `request_ms` may be a duration."""
 _DURATION_WORDS: Final = split_words("duration dur latency elapsed took rt rtt time lat")
 _UNIT_WORDS: Final = {
     "s": {"s", "sec", "secs", "seconds"},
@@ -76,7 +79,13 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
         return Series(field, numbers, (unit,), True)
     has_time_word = field.words & {"t", "at", "time", "ts", *START_WORDS, *END_WORDS}
     is_named = (field.role == "time" or has_time_word) and not field.words & {"id", "bytes", "size"}
-    if field.role in ("invoked", "returned") or (is_named and share_rising(numbers) > _MOSTLY):
+    is_bound = len(field.words) == 2 and field.words & _BOUND_WORDS and len(_list_units(field)) == 1
+    if (
+        field.role in ("invoked", "returned")
+        or field.words == {"ts"}
+        or is_bound
+        or (is_named and share_rising(numbers) > _MOSTLY)
+    ):
         return Series(field, numbers, _list_units(field), True)
     return None
 
@@ -85,7 +94,7 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
     """Return the durations in a field, if they are texts such as 5ms, or numbers that may be durations."""
     if field.share_filled(rows) < 0.5 or field.role not in (None, "duration", "time", "argument"):
         return None
-    texts = field.at(rows)
+    texts = [text.replace(",", ".") if field.has_decimal_commas else text for text in field.at(rows)]
     if (numbers := _parse_numbers(texts)) is None:
         durations = _parse_with_units(texts, "duration")
         return None if durations is None else Series(field, durations, ("ns",), False)
@@ -93,9 +102,8 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
     is_in_group = len(field.path) > 1 and str(field.path[-2]).lower().startswith(
         ("latenc", "duration", "timing")
     )
-    is_named = (
-        field.role == "duration" or is_in_group or bool(field.words & _DURATION_WORDS) or len(units) == 1
-    )
+    has_unit = len(units) == 1 and len(set(texts)) > 1  # a constant is a setting, such as a timeout
+    is_named = field.role == "duration" or is_in_group or bool(field.words & _DURATION_WORDS) or has_unit
     is_unnamed = not field.words and len(set(texts)) > 3
     if (numbers < 0).any() or not (is_named or is_unnamed):
         return None
@@ -103,7 +111,9 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
 
 
 def _list_units(field: Field) -> tuple[str, ...]:
-    return next(((unit,) for unit, words in _UNIT_WORDS.items() if words & field.words), (*UNITS,))
+    """Return the unit in its name, or else all units. A leading `s`, as in `s-port`, is none."""
+    own = field.words - {"s"} if re.match(r"s[\W_]", str(field.path[-1])) else field.words
+    return next(((unit,) for unit, words in _UNIT_WORDS.items() if words & own), (*UNITS,))
 
 
 def _parse_numbers(texts: Sequence[str]) -> Numbers | None:

@@ -1,27 +1,30 @@
-"""Guess the argument and the result of each function, and the key."""
+"""Guess the argument and the result of each function."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
 from itertools import product
-from typing import Any, Final
+from typing import Final
 
 from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
-from dscheck.histories.formats.columns.statuses import split_words
+from dscheck.histories.formats.columns.statuses import ERROR_TEXT, split_words
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
-from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
+from dscheck.histories.mappings.draft.sample import URL, Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
+Candidates = dict[Field, set[str]]
+"""Some fields, each with its values."""
+
 _VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta new")
-_KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition doc pk")
 _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
 _REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
 _FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
 FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
-_URL: Final = re.compile(r"/|\w++://")
+_NUMBER: Final = re.compile(r"-?[0-9.]+")
 _SEVERAL: Final = 3
 _MIN_SCORE: Final = 1.5
 
@@ -69,14 +72,31 @@ def guess_values(guesses: Guesses) -> None:
     """Find the fields of the values: what is read was mostly written before."""
     operations = _Operations(guesses)
     guesses.assign("key", lambda field: field.role == "key" and (field.share_filled(guesses.calls),))
+    if guesses.has_only_existence:
+        _guess_element(guesses)
+    elif guesses.messages is None:
+        _guess_arguments_and_results(operations)
+
+
+def _guess_element(guesses: Guesses) -> None:
+    """Take the last segment of the path as the element of a set."""
+    segments = [one for one in guesses.list_free() if is_in_url(one, guesses)]
+    paths = [one for one in segments if len(set(one.at(guesses.calls))) > 1]
+    last = [one for one in segments if paths and one.path[:-1] == paths[0].path[:-1]][-1:]
+    if last and last[0].share_filled(guesses.calls) == 1:
+        guesses.arguments = dict.fromkeys(guesses.meanings, last[0])
+    else:
+        guesses.questions.append("Which field names the object? None was recognised.")
+
+
+def _guess_arguments_and_results(operations: _Operations) -> None:
+    guesses = operations.guesses
     written, read = _find_value_fields(operations)
     if read is None and written is not None and not written.share_filled(operations.reads):
-        read = written if written.role != "argument" else None  # no read has found anything
-    if (
-        written is not None
-        and read is not None
-        and not (written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS))
-    ):
+        named = next((field for field in guesses.list_free() if field.role == "result"), None)
+        read = written if written.role != "argument" else named  # no read has found anything
+    is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
+    if written and read and not (is_counter or written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS)):
         values = collect_values(written, operations.writes)
         repeated = set(values) & set(collect_values(read, operations.reads))
         is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))
@@ -91,8 +111,6 @@ def guess_values(guesses: Guesses) -> None:
             guesses.arguments[name] = written
     for name, function in guesses.meanings.items():
         _guess_own_values(operations, name, function)
-    if "key" not in guesses.roles and (key := guesses.assign("key", lambda one: _score_key(one, operations))):
-        guesses.questions.append(f"Is {key.name} the key, which names the object of an operation?")
 
 
 def collect_values(field: Field, rows: Sequence[int]) -> list[str]:
@@ -110,44 +128,87 @@ def _is_determined(field: Field, other: Field, guesses: Guesses) -> bool:
     return is_plain and len(set(zip(texts, others, strict=True))) == count <= len(texts) / 2
 
 
-def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | None]:
-    """Return the field of the values that are written, and that of those that are read."""
-    writes, reads = operations.writes, operations.reads
-    fields = [field for field in operations.guesses.list_free() if not _is_measure(field)]
-    process = operations.guesses.roles.get("process")
+def _list_candidates(operations: _Operations) -> tuple[Candidates, Candidates]:
+    """Return the fields that may hold the values that are written, and those that are read."""
+    guesses, writes, reads = operations.guesses, operations.writes, operations.reads
+    process = guesses.roles.get("process")
     fields = [
-        field for field in fields if not (process and _is_determined(field, process, operations.guesses))
+        field
+        for field in guesses.list_free()
+        if not _is_measure(field) and not (process and _is_determined(field, process, guesses))
     ]
     written = {one: set(collect_values(one, writes)) for one in fields if one.share_filled(writes) > 0.5}
     read = {one: set(collect_values(one, reads)) for one in fields if one.share_filled(reads)}
-    read = {field: values for field, values in read.items() if not _is_in_url(field, operations.guesses)}
-    read = {field: values for field, values in read.items() if not all(map(_URL.match, values)) or field.role}
-    kinds = {function.argument for function in operations.guesses.meanings.values()}
+    outcome = guesses.roles.get("outcome")
+    failed = [row for row in reads if outcome and is_unsuccessful(outcome.texts[row])]
+    others = sorted({*guesses.returns} - {*reads})
+
+    def is_operand(field: Field) -> bool:
+        """Return whether even reads that returned nothing have texts that writes have, as with a key."""
+        texts = {*field.at(failed)} & {*field.at(others)} - {"", "0"}
+        return any(not ERROR_TEXT.search(text.lower()) for text in texts) and not field.is_reply
+
+    return written, {
+        field: values
+        for field, values in read.items()
+        if not is_in_url(field, guesses)
+        and (field.role or not all(map(URL.match, values)))
+        and not is_operand(field)
+    }
+
+
+def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | None]:
+    """Return the field of the values that are written, and that of those that are read."""
+    guesses, writes, reads = operations.guesses, operations.writes, operations.reads
+    written, read = _list_candidates(operations)
+    kinds = {function.argument for function in guesses.meanings.values()}
     if ArgumentKind.TRANSFER in kinds:  # the reads return balances by account
-        return None, next(
-            (field for field in read if field.is_group and not field.share_filled(writes)), None
-        )
+        return None, next((one for one in read if one.is_group and not one.share_filled(writes)), None)
     if ArgumentKind.AMOUNT in kinds:  # a counter's reads do not repeat its amounts
-        written = {field: set() for field in written if field.role or field.words & _AMOUNT_WORDS}
-        written = {field: none for field, none in written.items() if field.role != "call"}
+        written = {field: set() for field, values in written.items() if _may_be_amount(field, values)}
+        read = {field: values for field, values in read.items() if any(map(_NUMBER.fullmatch, values))}
 
     def score(field: Field | None, role: str, others: Sequence[int]) -> float:
         if field is None:
             return _MIN_SCORE / 2
-        name = 2 if field.role in (role, "value") else 1 if field.words & _VALUE_WORDS else 0
+        is_suggested = field.words & _VALUE_WORDS or (role == "result" and field.is_reply)
+        name = 2 if field.role in (role, "value") else 1 if is_suggested else 0
         name = name or (not writes and field.words == {"id"})
         is_selective = bool(others) and not field.share_filled(others)
         return name + is_selective - field.is_group / 4 - len(field.path) / 100
 
-    def score_pair(pair: tuple[Field | None, Field | None]) -> float:
-        argument, result = pair
-        link = 0.0
-        if argument is not None and result is not None and len(written[argument]) > 1:
-            variety = min(len(written[argument]) / len(writes), 1) ** 0.5
-            link = 4 * variety * len(read[result] & written[argument]) / max(len(read[result]), 1)
-        return link + score(argument, "argument", reads) + score(result, "result", writes)
+    def link(argument: Field | None, result: Field | None) -> float:
+        """Return 1 if each write has a value of its own, and each value that is read was written."""
+        if argument is None or result is None or len(written[argument]) < 2:
+            return 0
+        variety: float = min(len(written[argument]) / len(writes), 1) ** 0.5
+        return variety * len(read[result] & written[argument]) / max(len(read[result]), 1)
 
-    return max(product([None, *written], [None, *read]), key=score_pair)
+    pairs = list(product([None, *written], [None, *read]))
+    argument, result = max(
+        pairs,
+        key=lambda pair: (
+            4 * link(*pair) + score(pair[0], "argument", reads) + score(pair[1], "result", writes)
+        ),
+    )
+    rival, _ = max(pairs, key=lambda pair: link(*pair))
+    if argument and rival and argument is result and _may_be_key(argument, rival, operations):
+        guesses.unanswered.append(
+            f"Is {argument.name} the value, or is it the key and {rival.name} the value?"
+        )
+    return argument, result
+
+
+def _may_be_amount(field: Field, values: set[str]) -> bool:
+    is_argument = field.words == {"arg"} and all(map(_NUMBER.fullmatch, values))
+    return is_argument or (field.role != "call" and bool(field.role or field.words & _AMOUNT_WORDS))
+
+
+def _may_be_key(field: Field, rival: Field, operations: _Operations) -> bool:
+    """Return whether the field is never empty, and its texts repeat in writes while the rival's do not."""
+    writes = operations.writes
+    repeats = len(set(field.at(writes))) < len(set(rival.at(writes))) == len(writes)
+    return repeats and not field.overlaps(rival) and field.share_filled(operations.guesses.calls) == 1
 
 
 def _guess_own_values(operations: _Operations, name: str, function: Function) -> None:
@@ -210,30 +271,7 @@ def _list_parts(source: Source | None) -> Sequence[Field]:
     return source if isinstance(source, tuple) else ()
 
 
-def _is_in_url(field: Field, guesses: Guesses) -> bool:
+def is_in_url(field: Field, guesses: Guesses) -> bool:
     """Return whether the field is a segment of a path."""
     parent = next((one for one in guesses.sample.fields if one.path == field.path[:-1]), None)
-    return parent is not None and not field.words and bool(_URL.match(parent.texts[guesses.calls[0]]))
-
-
-def _score_key(field: Field, operations: _Operations) -> tuple[Any, ...]:
-    """Prefer a field that a read shares with the write of its value, and then a fitting name or a URL."""
-    guesses = operations.guesses
-    texts = field.at(guesses.calls)
-    if field.share_filled(guesses.calls) < 0.8 or not 1 < len(set(texts)) < len(texts):
-        return ()
-    written, read = set(), []
-    for name, call, end, text in zip(guesses.functions, guesses.calls, guesses.returns, texts, strict=True):
-        if isinstance(argument := guesses.arguments.get(name), Field):
-            written |= {(value, text) for value in collect_values(argument, [call])}
-        if name in guesses.results:
-            read += [(value, text) for value in collect_values(guesses.results[name], [end])]
-    values = {value for value, _ in written}
-    shared = [pair in written for pair in read if pair[0] in values]
-    keys_read = {key for value, key in read if value in values}
-    is_function = len(set(zip(guesses.functions, texts, strict=True))) == len(set(texts))
-    is_linked = len(keys_read) > 1 and sum(shared) >= 0.95 * len(shared) and len(values) > len(set(texts))
-    is_named = bool(field.words & _KEY_WORDS) or _is_in_url(field, guesses)
-    if is_function or field.is_group or not (is_linked or is_named):
-        return ()
-    return is_linked, is_named, len(set(texts))
+    return parent is not None and not field.words and bool(URL.match(parent.texts[guesses.calls[0]]))

@@ -20,7 +20,7 @@ from dscheck.histories.mappings.fields import FieldPath, parse_value
 FUNCTION_NAME: Final = "read_record"
 _WIDTH: Final = 100
 _RESERVED_NAMES: Final = (
-    "record function argument result status mapping fields_of parse_value parse read_record"
+    "record function argument result status message mapping fields_of parse_value parse read_record"
 )
 _OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
 _HEADER: Final = (
@@ -169,6 +169,8 @@ class _Writer:
     def _get_optional(self, field: Field) -> str:
         """Return the code for a field in which a dash means that there is nothing."""
         code = self._get(field)
+        if field.has_decimal_commas:
+            return f'{code} and {code}.replace(",", ".")'
         return f'None if {code} == "-" else {code}' if "-" in field.cells else code
 
     def _get_value(self, source: Source) -> str:
@@ -246,9 +248,20 @@ class _Writer:
         yield from self._iter_function()
         yield from self._iter_values("argument", self._guesses.arguments)
         yield from self._iter_values("result", self._guesses.results)
+        yield from self._iter_other_results()
         yield from self._iter_condition()
         keywords = [*self._list_keywords(_OP_ROLES), *self._list_outcome()]
         yield from _format_call("Op", ["function", "argument", "result", *keywords])
+
+    def _iter_other_results(self) -> Iterator[str]:
+        """Yield the code for the results that are not simply the value of a field."""
+        if messages := self._guesses.messages:
+            pair = f"(message[{_quote(messages.offset)}], message[{_quote(messages.value)}])"
+            yield 'if function == "poll" and result is not None:'
+            yield f"    result = [{pair} for message in result]"
+        if self._guesses.has_only_existence and "outcome" in self._roles:
+            yield 'if function == "contains":'
+            yield "    result = True  # unless the outcome is that nothing was found"
 
     def _iter_condition(self) -> Iterator[str]:
         if (condition := self._guesses.condition) is None:

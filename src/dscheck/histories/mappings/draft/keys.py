@@ -1,0 +1,102 @@
+"""Guess the key. The evidence is that a read shares it with the write of its value."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from dscheck.histories.formats.columns.missed_roles import is_key_header
+from dscheck.histories.formats.columns.statuses import split_words
+from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.values import collect_values, is_in_url
+from dscheck.specifications.functions import Effect
+
+_KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition doc pk")
+_MOSTLY: Final = 0.95
+_MANY_READS: Final = 8
+"""Fewer may share a field with their writes by chance."""
+
+
+def guess_key(guesses: Guesses) -> None:
+    """Find a key that has no such name. Without it, correct operations on several objects look wrong."""
+    if "key" in guesses.roles:
+        return
+    if key := guesses.assign("key", lambda field: _score_key(field, guesses)):
+        questions = guesses.questions
+    else:
+        key, questions = guesses.assign("key", lambda field: _may_be_key(field, guesses)), guesses.unanswered
+    if key:
+        questions.append(f"Is {key.name} the key, which names the object of an operation?")
+
+
+def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
+    """Prefer a field that reads share with the writes of several keys, and then a fitting name or a URL."""
+    if not _groups_calls(field, guesses):
+        return ()
+    count = len(set(field.at(guesses.calls)))
+    written, read = _pair_with_values(field, guesses)
+    is_shared = bool(read) and _is_consistent(written, read)
+    is_linked = (
+        is_shared and len({key for _, key in read}) > 1 and len({value for value, _ in written}) > count
+    )
+    is_suggested = is_shared and (is_key_header(field.words) or _is_first_operand(field, guesses))
+    is_named = bool(field.words & _KEY_WORDS) or is_in_url(field, guesses) or is_suggested
+    is_certain = is_linked and (is_named or len(read) >= _MANY_READS)
+    return (is_certain, is_named, count) if is_linked or is_named else ()
+
+
+def _may_be_key(field: Field, guesses: Guesses) -> bool:
+    """Return whether the values do not rule it out, and its name or the results of the reads suggest it."""
+    if not _groups_calls(field, guesses) or not _is_consistent(*_pair_with_values(field, guesses)):
+        return False
+    if is_key_header(field.words) or _is_first_operand(field, guesses):
+        return True
+    keys = field.at(guesses.calls)
+    return _count_fresh_reads(keys, guesses) > 1 + _count_fresh_reads([""] * len(keys), guesses)
+
+
+def _groups_calls(field: Field, guesses: Guesses) -> bool:
+    """Return whether it has several texts that repeat, and stand neither for the function nor the outcome."""
+    texts = field.at(guesses.calls)
+    count = len(set(texts))
+    is_function = len(set(zip(guesses.functions, texts, strict=True))) == count
+    signs = [one.at(guesses.returns) for role in ("outcome", "error") if (one := guesses.roles.get(role))]
+    is_outcome = any(len(set(zip(sign, texts, strict=True))) == len(set(sign)) for sign in signs)
+    is_filled = field.share_filled(guesses.calls) >= 0.8
+    return is_filled and 1 < count < len(texts) and not (is_function or is_outcome or field.is_group)
+
+
+def _pair_with_values(field: Field, guesses: Guesses) -> tuple[set[tuple[str, str]], list[tuple[str, str]]]:
+    """Return each value that is written, and each read of such a value, with the text of the field."""
+    written, read = set(), []
+    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
+        if isinstance(argument := guesses.arguments.get(name), Field):
+            written |= {(value, field.texts[call]) for value in collect_values(argument, [call])}
+        if name in guesses.results:
+            read += [(value, field.texts[call]) for value in collect_values(guesses.results[name], [end])]
+    values = {value for value, _ in written}
+    return written, [pair for pair in read if pair[0] in values]
+
+
+def _is_consistent(written: set[tuple[str, str]], read: Sequence[tuple[str, str]]) -> bool:
+    return sum(pair in written for pair in read) >= _MOSTLY * len(read)
+
+
+def _is_first_operand(field: Field, guesses: Guesses) -> bool:
+    """Return whether the field follows the function, as in `GET a` and `get(a)`."""
+    *owner, position = guesses.roles["function"].path if "function" in guesses.roles else [None]
+    return isinstance(position, int) and field.path in ((*owner, position + 1), (*owner, "arg0"))
+
+
+def _count_fresh_reads(keys: Sequence[str], guesses: Guesses) -> int:
+    """Count the reads that return the last value of their key, taking the records as sequential."""
+    latest: dict[str, str] = {}
+    count = 0
+    for name, call, end, key in zip(guesses.functions, guesses.calls, guesses.returns, keys, strict=True):
+        function, argument = guesses.meanings.get(name), guesses.arguments.get(name)
+        if function and (function.overwrites or function.effect is Effect.REMOVE):
+            latest[key] = argument.texts[call] if isinstance(argument, Field) else ""
+        elif function and function.effect is Effect.READ and function.may_find_nothing and name in guesses.results:
+            count += guesses.results[name].texts[end] == latest.get(key, "")
+    return count

@@ -1,0 +1,99 @@
+"""Guess the data type of functions such as `offer` and `poll`: a queue, a priority queue, or a log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from dscheck.histories.mappings.draft.guesses import Guesses, Messages
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.fields import parse_value
+from dscheck.specifications.meanings import match_functions
+
+_AMBIGUOUS_TAKES: Final = {"poll", "take", "pop", "get_nowait"}
+_PRIORITY_WORDS: Final = {"priority", "prio", "score", "rank", "weight"}
+
+
+def guess_queue(guesses: Guesses) -> None:
+    """Name the functions as those of a log if the records have offsets, and else as those of a queue."""
+    names = set(guesses.function_names.values())
+    if not _fit(guesses, "queue"):
+        return
+    if _fit(guesses, "log"):
+        if any("offset" in one.words for one in guesses.sample.fields):
+            _guess_log(guesses)
+            return
+        guesses.questions.append("Are the FUNCTIONS those of a queue, rather than of a log with offsets?")
+    elif _fit(guesses, "priority-queue") and not _fit(guesses, "stack") and names & _AMBIGUOUS_TAKES:
+        guesses.may_have_priorities = True
+    else:
+        return
+    _rename(guesses, "queue")
+
+
+def check_queue_order(guesses: Guesses) -> None:
+    """Ask whether a queue has priorities. It may, if more elements leave in sorted order than in turn."""
+    results = guesses.results.get("dequeue")
+    if not guesses.may_have_priorities or results is None:
+        return
+    waiting: list[Any] = []
+    oldest = smallest = largest = 0
+    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
+        if isinstance(argument := guesses.arguments.get(name), Field):
+            waiting.append(_to_sortable(argument.texts[call]))
+        elif name == "dequeue" and (element := _to_sortable(results.texts[end])) in waiting:
+            oldest += element == waiting[0]
+            smallest += element == min(waiting)
+            largest += element == max(waiting)
+            waiting.remove(element)
+    is_named = any(one.words & _PRIORITY_WORDS for one in guesses.sample.fields)
+    questions = guesses.unanswered if is_named or oldest < max(smallest, largest) else guesses.questions
+    questions.append("Are the FUNCTIONS those of a queue, rather than of a priority queue?")
+
+
+def _to_sortable(text: str) -> tuple[bool, Any]:
+    value = parse_value(text)
+    return (False, value) if isinstance(value, int | float) else (True, text)
+
+
+def _fit(guesses: Guesses, datatype: str) -> bool:
+    names = set(guesses.function_names.values())
+    return bool(names) and len(match_functions(names, datatype)) == len(names)
+
+
+def _rename(guesses: Guesses, datatype: str) -> None:
+    functions = match_functions(guesses.function_names.values(), datatype)
+    guesses.function_names = {text: functions[name].name for text, name in guesses.function_names.items()}
+    guesses.meanings = {function.name: function for function in functions.values()}
+
+
+def _guess_log(guesses: Guesses) -> None:
+    """Find the value and the offset of a send, and the list of messages that a poll returns."""
+    functions = match_functions(guesses.function_names.values(), "log")
+    is_send = [functions[name].name == "send" for name in guesses.functions]
+    sends = [row for row, marked in zip(guesses.calls, is_send, strict=True) if marked]
+    fields = [one for one in guesses.list_free() if one.share_filled(sends)]
+    offset = next((one for one in fields if "offset" in one.words), None)
+    links = [
+        (len(values & {*field.at(sends)}), field, Messages(messages, offset_name, name))
+        for messages in guesses.list_free()
+        for offset_name, name, values in _list_message_values(messages)
+        for field in fields
+        if field is not offset and len(set(field.at(sends))) > len(sends) / 2
+    ]
+    shared, argument, messages = max(links, key=lambda link: link[0], default=(0, None, None))
+    if offset and shared and argument and messages and "event" not in guesses.roles:
+        _rename(guesses, "log")
+        guesses.arguments, guesses.results = {"send": argument}, {"send": offset, "poll": messages.field}
+        guesses.messages = messages
+        guesses.questions.append(f"Is {argument.name} the value that is sent, and {offset.name} its offset?")
+
+
+def _list_message_values(field: Field) -> Sequence[tuple[str, str, set[str]]]:
+    """If the cells are lists of objects with offsets, list that name with each other one and its values."""
+    items = [item for cell in field.cells if type(cell) is list for item in cell]
+    if not items or not all(type(item) is dict and item.keys() == items[0].keys() for item in items):
+        return []
+    offset = next((name for name in items[0] if "offset" in name.lower()), None)
+    names = [name for name in items[0] if name != offset]
+    return [(offset, name, {str(item[name]) for item in items}) for name in names if offset]
