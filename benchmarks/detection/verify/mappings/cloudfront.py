@@ -5,10 +5,8 @@ FUNCTIONS = {"PUT": "add", "DELETE": "remove", "HEAD": "contains"}
 
 @mapping(duration_unit="s")
 def cloudfront(record):
-    if record["text"].startswith("#"):
-        return []
-    date, time, _, _, client, method, _, path, status, *_, took, _ = record["text"].split("\t")
-    common = {"process": client, "returned": f"{date} {time}", "duration": float(took)}
-    if method == "HEAD" and status in ("200", "404"):
-        return Op("contains", path, status == "200", **common)
-    return Op(FUNCTIONS[method], path, outcome=status, **common)
+    function, path, status = FUNCTIONS[record["cs-method"]], record["cs-uri-stem"], record["sc-status"]
+    common = {"process": record["c-ip"], "returned": record["time"], "duration": float(record["time-taken"])}
+    if function == "contains" and status in ("200", "404"):
+        return Op(function, path, status == "200", **common)
+    return Op(function, path, outcome=status, **common)

@@ -1,13 +1,9 @@
-from dscheck import Op, mapping
+from dscheck import Op, fields_of, mapping
 
 
 @mapping(duration_unit="ms")
 def iis(record):
-    if record["text"].startswith("#"):
-        return []
-    date, time, _, method, path, query, _, _, client, _, _, status, _, _, took, got, *_ = record[
-        "text"
-    ].split()
-    value = query.removeprefix("value=") if method == "PUT" else None if got == "-" else got
-    times = {"returned": f"{date} {time}", "duration": int(took)}
-    return Op(method, value=value, key=path, process=client, outcome=status, **times)
+    value = fields_of(record, "cs-uri-query").get("value", record.get("X-State"))
+    call = {"key": record["cs-uri-stem"], "process": record["c-ip"], "outcome": record["sc-status"]}
+    times = {"returned": record["time"], "duration": int(record["time-taken"])}
+    return Op(record["cs-method"], value=value, **call, **times)

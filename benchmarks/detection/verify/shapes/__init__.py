@@ -14,6 +14,7 @@ from benchmarks.detection.verify.shapes import (
     harnesses,
     http,
     loggers,
+    platforms,
     proxies,
     query_results,
     runtimes,
@@ -21,9 +22,18 @@ from benchmarks.detection.verify.shapes import (
     telemetry,
 )
 
+_MODULES: Final = (
+    loggers,
+    http,
+    tables,
+    collectors,
+    harnesses,
+    proxies,
+    runtimes,
+    telemetry,
+    query_results,
+    platforms,
+)
 SHAPES: Final = {
-    value.name: value
-    for module in (loggers, http, tables, collectors, harnesses, proxies, runtimes, telemetry, query_results)
-    for value in vars(module).values()
-    if isinstance(value, Shape)
+    value.name: value for module in _MODULES for value in vars(module).values() if isinstance(value, Shape)
 }

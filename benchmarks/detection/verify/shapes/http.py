@@ -20,7 +20,7 @@ from benchmarks.detection.verify.files import (
 from benchmarks.detection.verify.rows import Row
 from benchmarks.detection.verify.shape import Event, camel_case, pascal_case, shape
 
-_METHODS: Final = {
+METHODS: Final = {
     "get": "GET",
     "read": "GET",
     "put": "PUT",
@@ -53,13 +53,13 @@ def _common_log(r: Row) -> str:
     )
 
 
-@shape("kv deletes", ".log", lines, functions=_METHODS)
+@shape("kv deletes", ".log", lines, functions=METHODS)
 def nginx(r: Row) -> str:
     own = f'msec={r.end.seconds(3)} rt={r.took.seconds(3)} value="{as_text(r.value, "-")}"'
     return f'{_common_log(r)} "-" "curl/8.5.0" {own} {pairs(r.extras)}'
 
 
-@shape("kv deletes", ".log", json_lines, functions=_METHODS)
+@shape("kv deletes", ".log", json_lines, functions=METHODS)
 def nginx_json(r: Row) -> Record:
     request = {
         "msec": r.end.seconds(3),
@@ -75,14 +75,14 @@ def nginx_json(r: Row) -> Record:
     return as_strings(request | {"request_body": as_text(r.argument)} | reply | r.extras)
 
 
-@shape("kv deletes", ".log", lines, functions=_METHODS)
+@shape("kv deletes", ".log", lines, functions=METHODS)
 def apache(r: Row) -> str:
     """The common log format, followed by `%{usec}t %D "%{X-Value}i" "%{X-Value}o"`."""
     values = f'"{as_text(r.argument, "-")}" "{as_text(r.result, "-")}"'
     return f"{_common_log(r)} {r.start.us} {r.took.us} {values} {pairs(r.extras)}"
 
 
-@shape("kv versions", ".log", json_lines_with_nulls, functions=_METHODS)
+@shape("kv versions", ".log", json_lines_with_nulls, functions=METHODS)
 def envoy(r: Row) -> Record:
     request = {"start_time": r.start.iso(), "method": r.f, "path": f"/v1/keys/{r.key}", "protocol": "HTTP/2"}
     reply = {
@@ -104,7 +104,7 @@ def envoy(r: Row) -> Record:
     )
 
 
-@shape("kv", ".log", lines, functions=_METHODS)
+@shape("kv", ".log", lines, functions=METHODS)
 def haproxy(r: Row) -> str:
     """`option httplog`, with one captured header of the request and one of the response."""
     head = f"{r.end.format('%b %d %H:%M:%S')} lb haproxy[912]: {_address(r)}:{40100 + r.client}"
@@ -114,7 +114,7 @@ def haproxy(r: Row) -> str:
     return f'{head} {accepted} web kv/s1 {timers} {captured} "{r.f} /kv/{r.key} HTTP/1.1" {pairs(r.extras)}'
 
 
-@shape("cas", ".log", json_lines, functions=_METHODS)
+@shape("cas", ".log", json_lines, functions=METHODS)
 def caddy(r: Row) -> Record:
     sent = as_strings({"User-Agent": "Go-http-client/2.0", "If-Match": r.expected, "X-Value": r.written})
     received = as_strings({"Server": "Caddy", "X-Value": None if r.is_cas else r.result})
@@ -135,7 +135,7 @@ def caddy(r: Row) -> Record:
     return head | {"request": request} | reply | r.extras
 
 
-@shape("lock", ".log", lines, functions=_METHODS)
+@shape("lock", ".log", lines, functions=METHODS)
 def aws_alb(r: Row) -> str:
     head = f"https {r.end.iso(6)} app/locks/50dc6c495c0c9188 {_address(r)}:{40100 + r.client} 10.0.0.1:80"
     reply = f"0.000 {r.took.seconds(3)} 0.000 {r.http_status} {r.http_status} 134 257"
@@ -144,7 +144,7 @@ def aws_alb(r: Row) -> str:
     return f"{head} {reply} {request} {trace} {pairs(r.extras)}"
 
 
-@shape("set", ".log", lines, functions=_METHODS, slowdown=1_000)
+@shape("set", ".log", lines, functions=METHODS, slowdown=1_000)
 def s3_access(r: Row) -> str:
     """The objects of a bucket are the set. The time is the request's start, in whole seconds."""
     time = f"[{r.start.format(_COMMON_DATE)} +0000]"
@@ -188,7 +188,7 @@ def minio_audit(r: Row) -> Record:
     "kv deletes",
     ".har",
     json_document(lambda entries: {"log": {"version": "1.2", "entries": entries}}, 2),
-    functions=_METHODS,
+    functions=METHODS,
     order="start",
     field_case=lambda name: f"_{camel_case(name)}",
 )
@@ -257,7 +257,7 @@ def locust(r: Row) -> Record:
     return head | {"response": r.result, "exception": exception, "user": r.client} | r.extras
 
 
-@shape("kv", ".json", json_lines, functions=_METHODS)
+@shape("kv", ".json", json_lines, functions=METHODS)
 def k6_json(r: Row) -> list[Event]:
     tags = {"method": r.f, "name": "kv", "scenario": "default", "status": r.http_status, "vu": r.client}
     tags = as_strings(tags | {"key": r.key, "val": r.value} | r.extras)
@@ -274,7 +274,7 @@ def k6_json(r: Row) -> list[Event]:
     ]
 
 
-@shape("lock", ".csv", delimited(), functions=_METHODS)
+@shape("lock", ".csv", delimited(), functions=METHODS)
 def k6_csv(r: Row) -> list[Event]:
     """With `timeFormat=unix_milli`."""
     tags = {
@@ -301,7 +301,7 @@ def gatling(r: Row) -> str:
     return f"REQUEST\t{r.client}\t\t{r.f}\t{r.start.ms}\t{r.end.ms}\t{status} {pairs(r.extras)}"
 
 
-@shape("ids", ".json", json_lines, functions=_METHODS)
+@shape("ids", ".json", json_lines, functions=METHODS)
 def vegeta(r: Row) -> Record:
     """There are no clients, and the body is in base64."""
     head = {
@@ -316,7 +316,7 @@ def vegeta(r: Row) -> Record:
     return head | {"error": error, "body": body, "method": r.f, "url": "http://app/ids"} | r.extras
 
 
-@shape("kv deletes", ".log", json_lines, functions=_METHODS, field_case=pascal_case)
+@shape("kv deletes", ".log", json_lines, functions=METHODS, field_case=pascal_case)
 def traefik(r: Row) -> Record:
     request = {
         "ClientHost": _address(r),
@@ -339,7 +339,7 @@ def traefik(r: Row) -> Record:
     )
 
 
-@shape("kv deletes", ".log", logfmt, functions=_METHODS)
+@shape("kv deletes", ".log", logfmt, functions=METHODS)
 def lograge(r: Row) -> Record:
     action = {"GET": "show", "PUT": "update", "DELETE": "destroy"}[r.f]
     request = {

@@ -8,25 +8,14 @@ from urllib.parse import quote, urlencode
 from benchmarks.detection.verify.files import Record, as_strings, as_text, json_lines, lines, pairs
 from benchmarks.detection.verify.rows import Row
 from benchmarks.detection.verify.shape import camel_case, shape
-
-_METHODS: Final = {
-    "get": "GET",
-    "read": "GET",
-    "put": "PUT",
-    "write": "PUT",
-    "cas": "PUT",
-    "delete": "DELETE",
-    "add": "PUT",
-    "remove": "DELETE",
-    "contains": "HEAD",
-}
+from benchmarks.detection.verify.shapes.http import METHODS
 
 
 def _address(r: Row) -> str:
     return f"172.18.0.{20 + r.client}"
 
 
-@shape("kv deletes cas", ".log", json_lines, functions=_METHODS)
+@shape("kv deletes cas", ".log", json_lines, functions=METHODS)
 def kong(r: Row) -> Record:
     """The file-log plugin, with both bodies added as custom fields."""
     path = f"/v1/settings/{r.key}"
@@ -68,7 +57,7 @@ def _iis_file(records: list[Record]) -> str:
     return _w3c(preamble, " ", records).replace("\n", "\r\n")
 
 
-@shape("kv deletes", ".log", _iis_file, functions=_METHODS, slowdown=1_000)
+@shape("kv deletes", ".log", _iis_file, functions=METHODS, slowdown=1_000)
 def iis(r: Row) -> Record:
     """The W3C format, with a response header as a custom field."""
     return {
@@ -96,7 +85,7 @@ def _cloudfront_file(records: list[Record]) -> str:
     return _w3c(["#Version: 1.0"], "\t", records)
 
 
-@shape("set", ".log", _cloudfront_file, functions=_METHODS, slowdown=1_000)
+@shape("set", ".log", _cloudfront_file, functions=METHODS, slowdown=1_000)
 def cloudfront(r: Row) -> Record:
     """A standard log with selected fields. It has no bodies, so only the existence of objects shows."""
     result_type = "Miss" if r.http_status == 200 else "Error"
@@ -122,7 +111,7 @@ def cloudfront(r: Row) -> Record:
     }
 
 
-@shape("kv rejections", ".log", lines, functions=_METHODS)
+@shape("kv rejections", ".log", lines, functions=METHODS)
 def varnish(r: Row) -> str:
     """`varnishncsa` with the start in microseconds, `%D`, the handling and two headers after the default."""
     date = r.start.format("%d/%b/%Y:%H:%M:%S +0000")
