@@ -327,7 +327,7 @@ def test_offer_and_poll_are_a_queue_unless_the_elements_leave_sorted(tmp_path, t
 @pytest.mark.parametrize(("second", "exit_code"), [("b", 0), ("c", 1)])
 def test_records_with_offsets_are_those_of_a_log(tmp_path, second, exit_code):
     messages = [{"offset": 0, "body": "a"}, {"offset": 1, "body": second}]
-    calls = [{"op": "produce", "body": body, "offset": offset} for offset, body in enumerate("abc")]
+    calls = [{"op": "produce", "body": body, "offset": offset} for offset, body in enumerate("ab")]
     calls.append({"op": "fetch", "batch": messages})
     records = [{"client": 1, **call, "start": 2 * at, "end": 2 * at + 1} for at, call in enumerate(calls)]
     assert check_draft(tmp_path, lines(json.dumps)(records)).exit_code == exit_code
@@ -349,7 +349,9 @@ def test_a_key_that_few_reads_show_causes_no_false_alarm(tmp_path, header):
 def test_a_log_level_in_a_table_does_not_show_that_its_time_is_the_end(tmp_path):
     """As ends, the times let the last read overlap the second write."""
     rows = ["put,1,1000,5", "put,2,1010,5", "get,1,1020,30"]
-    text = "\n".join(["level,op,value,time,took_ms", *(f"info,{r.replace(',10', ',17419444130')}" for r in rows)])
+    text = "\n".join(
+        ["level,op,value,time,took_ms", *(f"info,{r.replace(',10', ',17419444130')}" for r in rows)]
+    )
     assert check_draft(tmp_path, text).exit_code == 3
 
 
@@ -369,3 +371,13 @@ def test_a_damaged_row_of_a_table_with_spaces_is_an_error(tmp_path, text, proble
     (tmp_path / "service.log").write_text(text + "\n")
     result = dscheck("verify", tmp_path / "service.log", "--draft-mapping", "-")
     assert (result.exit_code, problem in result.output) == (4, True), result.output
+
+
+def test_a_field_that_repeats_a_used_one_is_ignored(tmp_path):
+    def with_copies(call):
+        copies = {"again": f"store.{call['verb'].title()}", "account": {"login": f"u{call['client']}"}}
+        return as_json_line(call, end=date(call["start"] + call["took"]), took_us=call["took"], **copies)
+
+    log, code, _ = draft(tmp_path, lines(with_copies)(simulate(is_stale=False)))
+    assert 'ignore=("again", "account.login")' in code.read_text()
+    assert verify(log, mapping=code)

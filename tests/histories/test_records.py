@@ -82,7 +82,7 @@ def test_one_object_is_one_record(text: str, tmp_path: Path) -> None:
 
 
 def test_a_prefix_may_become_a_field(tmp_path: Path) -> None:
-    records = read_text('10:00 INFO {"a": 1}\n  {"a": 2}\n10:01 {"prefix": 3}\n', tmp_path, keeps_prefix=True)
+    records = read_text('10:00 INFO {"a": 1}\n  {"a": 2}\n10:01 {"prefix": 3}\n', tmp_path, for_history=True)
     assert records == [(1, {"a": 1, "prefix": "10:00 INFO"}), (2, {"a": 2}), (3, {"prefix": 3})]
 
 

@@ -61,7 +61,7 @@ def read_mapped(mapping: MappingSource, sources: Sources, read_options: ReadOpti
     """
     function = mapping if callable(mapping) else load_mapping(mapping)
     options = get_options(function) or MappingOptions()
-    read_options = read_options._replace(records=options.records, keeps_prefix=True)
+    read_options = read_options._replace(records=options.records, for_history=True)
     logs = [RecordReader(str(path), source, read_options) for path, source in sources.items()]
     paths = list(sources)
     if len(paths) > 1:

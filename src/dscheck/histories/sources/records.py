@@ -62,9 +62,9 @@ class ReadOptions(NamedTuple):
     """The path of the records in each JSON value, such as "hits.hits"."""
     table: str | None = None
     """The sheet of a workbook, or the table of a database."""
-    keeps_prefix: bool = False
-    """Whether the text before a JSON object becomes its field "prefix", unless it has that field, and whether
-    a logfmt line keeps its pairs if other words stand between them."""
+    for_history: bool = False
+    """Whether to find more fields than `follow` does: the text before a JSON object, as "prefix"; pairs with
+    other words between them; and the cells of W3C logs and of columns of fixed width."""
 
 
 class RecordReader:
@@ -149,10 +149,10 @@ class RecordReader:
         start = list(islice(self._lines, _SAMPLE_LINES))
         lines = chain(start, self._lines)
         sample = [line for line in head.split(b"\n", _SAMPLE_LINES)[:_SAMPLE_LINES] if line.strip()]
-        if self._options.keeps_prefix and is_w3c_log(start):
+        if self._options.for_history and is_w3c_log(start):
             self.format = "w3c"
             return iter_w3c_records(lines, self._report)
-        if self._options.keeps_prefix and has_fixed_widths(start):
+        if self._options.for_history and has_fixed_widths(start):
             self.format = "table"
             return iter_fixed_width_records(lines, self._report)
         if header := self._find_header(start):
@@ -170,7 +170,7 @@ class RecordReader:
         texts = ((number, line.strip()) for number, line in enumerate(lines, 1) if not line.isspace())
         if self.format == "text":
             return ((number, {"text": text}) for number, text in texts)
-        parse_pairs = find_pairs if self._options.keeps_prefix else parse_logfmt
+        parse_pairs = find_pairs if self._options.for_history else parse_logfmt
         return ((number, {"text": text, **parse_pairs(text)}) for number, text in texts)
 
     def _find_header(self, start: Sequence[str]) -> Header | None:
@@ -204,7 +204,7 @@ class RecordReader:
                 problem = f"the line is not valid JSON ({getattr(error, 'msg', 'too deep or too long')})"
                 cut_off = "if the log was cut off, ignore its last line with {truncated=True}"
                 raise HistoryError(problem, line=number, fix=cut_off if is_last else SKIP_FIX) from None
-            if start and self._options.keeps_prefix and (prefix := line[:start].strip()):
+            if start and self._options.for_history and (prefix := line[:start].strip()):
                 record.setdefault("prefix", prefix)
             yield number, record
 

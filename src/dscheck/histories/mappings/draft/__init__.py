@@ -14,5 +14,6 @@ guess until the user has seen it: each one that is in doubt is a comment in the 
 # values     the arguments and the results
 # keys       the key
 # conditions the fields that make a write conditional
+# copies     the unused fields that repeat a used one
 # writing    the source code of the mapping
 # drafting   makes the guesses, writes the mapping, and tries it

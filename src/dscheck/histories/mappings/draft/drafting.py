@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.mappings.draft.calls import guess_calls
 from dscheck.histories.mappings.draft.conditions import guess_condition
+from dscheck.histories.mappings.draft.copies import guess_copies
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
 from dscheck.histories.mappings.draft.keys import guess_key
@@ -30,6 +31,7 @@ _STEPS: Final = (
     check_queue_order,
     guess_condition,
     explain_outcome,
+    guess_copies,
 )
 
 
@@ -41,7 +43,7 @@ class Draft(NamedTuple):
 
 def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
-    guesses = Guesses(take_sample(paths, options._replace(keeps_prefix=True)))
+    guesses = Guesses(take_sample(paths, options._replace(for_history=True)))
     for guess in _STEPS:
         guess(guesses)
     code, unread = write_code(guesses)

@@ -67,6 +67,8 @@ class Guesses:
     condition: Condition | None = None
     reply: Reply | None = None
     messages: Messages | None = None
+    copies: list[Field] = field(default_factory=list)
+    """The unused fields that repeat a used one."""
     may_have_priorities: bool = False
     """Whether the names of a queue's functions are also those of a priority queue."""
     has_only_existence: bool = False

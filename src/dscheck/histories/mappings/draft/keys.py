@@ -30,6 +30,11 @@ def guess_key(guesses: Guesses) -> None:
         questions.append(f"Is {key.name} the key, which names the object of an operation?")
 
 
+def is_crossed_by_values(field: Field, guesses: Guesses) -> bool:
+    """Return whether values are written under one text of the field and read under another: it is no key."""
+    return not _is_consistent(*_pair_with_values(field, guesses))
+
+
 def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
     """Prefer a field that reads share with the writes of several keys, and then a fitting name or a URL."""
     if not _groups_calls(field, guesses):
@@ -48,7 +53,7 @@ def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
 
 def _may_be_key(field: Field, guesses: Guesses) -> bool:
     """Return whether the values do not rule it out, and its name or the results of the reads suggest it."""
-    if not _groups_calls(field, guesses) or not _is_consistent(*_pair_with_values(field, guesses)):
+    if not _groups_calls(field, guesses) or is_crossed_by_values(field, guesses):
         return False
     if is_key_header(field.words) or _is_first_operand(field, guesses):
         return True
@@ -97,6 +102,11 @@ def _count_fresh_reads(keys: Sequence[str], guesses: Guesses) -> int:
         function, argument = guesses.meanings.get(name), guesses.arguments.get(name)
         if function and (function.overwrites or function.effect is Effect.REMOVE):
             latest[key] = argument.texts[call] if isinstance(argument, Field) else ""
-        elif function and function.effect is Effect.READ and function.may_find_nothing and name in guesses.results:
+        elif (
+            function
+            and function.effect is Effect.READ
+            and function.may_find_nothing
+            and name in guesses.results
+        ):
             count += guesses.results[name].texts[end] == latest.get(key, "")
     return count

@@ -96,7 +96,11 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
         named = next((field for field in guesses.list_free() if field.role == "result"), None)
         read = written if written.role != "argument" else named  # no read has found anything
     is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
-    if written and read and not (is_counter or written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS)):
+    if (
+        written
+        and read
+        and not (is_counter or written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS))
+    ):
         values = collect_values(written, operations.writes)
         repeated = set(values) & set(collect_values(read, operations.reads))
         is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))

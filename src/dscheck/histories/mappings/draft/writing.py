@@ -78,6 +78,8 @@ class _Writer:
         body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
         options = {**({"records": guesses.sample.records} if guesses.sample.records else {}), **guesses.units}
         keywords = ", ".join(f"{name}={_quote(value)}" for name, value in options.items())
+        if copies := [field.name for field in guesses.copies if self._is_listed(field)]:
+            keywords += f"{', ' if keywords else ''}ignore={_quote_all(copies)}"
         if guesses.unanswered:
             questions = "".join(f"        {_quote(question)},\n" for question in guesses.unanswered)
             remark = "# The verdict is undecided until you have answered these, and removed them."
@@ -102,7 +104,13 @@ class _Writer:
             if field.path[:-1] in self._variables
             and field.path not in self._variables
             and field not in self._used
+            and field not in self._guesses.copies
         ]
+
+    def _is_listed(self, field: Field) -> bool:
+        """Return whether a run would list the field as unused. It does not split the texts that it lists."""
+        owners = [one for one in self._guesses.sample.fields if field.is_part_of(one)]
+        return all(one.path in self._variables or dict in map(type, one.cells) for one in owners)
 
     def _iter_definitions(self) -> Iterator[str]:
         yield "FUNCTIONS = {"
