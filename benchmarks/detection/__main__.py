@@ -15,11 +15,12 @@ from pathlib import Path
 from typing import Final
 
 from benchmarks.detection.command_line import CommandLine
+from benchmarks.detection.explore import section as explore
 from benchmarks.detection.outcomes import Report, Trial
 from benchmarks.detection.verify import section as verify
 from benchmarks.process import BenchmarkError
 
-SECTIONS: Final = {"verify": verify}
+SECTIONS: Final = {"explore": explore, "verify": verify}
 
 
 def _parse_arguments() -> argparse.Namespace:
@@ -34,10 +35,10 @@ def _parse_arguments() -> argparse.Namespace:
         "--only",
         action="append",
         metavar="NAME",
-        help="only this shape, or those that match, such as 'psql*'",
+        help="only this shape or slip, or those that match, such as 'psql*'",
     )
     add("--seed", type=int, default=0, metavar="N", help="[default: 0]")
-    add("--quick", action="store_true", help="one small pair of twins for each shape")
+    add("--quick", action="store_true", help="one small pair of twins for each shape or slip")
     add("--keep", type=Path, metavar="DIR", help="write the twins to DIR, and leave them there")
     add(
         "--list",
