@@ -128,14 +128,13 @@ def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
         raise DscheckError(
             f"{location} has no model: write `class {_main_class_name(module)}(Model): ...` in it"
         )
-    if len(non_mutants) > 1 and _main_class_name(module) not in non_mutants:
-        first = next(iter(non_mutants))
+    first = next(iter(non_mutants))
+    main = first if len(non_mutants) == 1 else resolve_name(_main_class_name(module), non_mutants)
+    if main is None:
         raise DscheckError(
             f"{location} has several models ({', '.join(non_mutants)}): select one, as in {location}:{first}"
         )
-    return (
-        next(iter(non_mutants.values())) if len(non_mutants) == 1 else non_mutants[_main_class_name(module)]
-    )
+    return non_mutants[main]
 
 
 def _find_models(module: ModuleType) -> dict[str, type[Model]]:

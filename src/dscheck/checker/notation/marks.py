@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from types import FrameType
+from typing import Any, Final, TypeVar
 
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.members import list_members
+from dscheck.checker.notation.messages import suggest_keywords
+from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError, call_model_method
 
 F = TypeVar("F", bound=Callable[..., Any])
+MARKED: Final = "__dscheck_marked__"
+"""A class attribute: each marked function of the class body that lost its name, with what has it instead."""
 _MARK = "_dscheck_mark"
 _ATOMICITY_ADVICE = (
     "must run atomically; write it without `yield`, `async` and `await`, as several actions if necessary"
@@ -70,7 +76,11 @@ class Declared:
 
     def call(self, model: object, *args: object) -> object:
         """Call the method in the current run, and return its result."""
-        return call_model_method(self.function, model, *args)
+        try:
+            return call_model_method(self.function, model, *args)
+        except TypeError as error:
+            suggest_keywords(error)
+            raise
 
 
 def check_returns_none(method: object, result: object) -> None:
@@ -98,8 +108,43 @@ def mark(function: F, kind: str, **options: Any) -> F:
     if (other := mark_of(function)) is not None:
         advice = _STACKING_ADVICE.get((kind, other.kind), "write two methods")
         raise ModelError(f"{function.__qualname__} is marked @{other.kind} and @{kind}; {advice}")
+    if (namespace := _find_class_body(function)) is not None:
+        namespace.setdefault(MARKED, _ClassBody()).append(function)
+    elif (run := current_run()) is not None and not run.is_setup:
+        raise ModelError(
+            f"@{kind} is applied to {function.__name__} while a step or property runs, where it has no "
+            "effect; write it above a method of the model"
+        )
     setattr(function, _MARK, Mark(kind, options))
     return function
+
+
+def _find_class_body(function: Callable[..., Any]) -> dict[str, Any] | None:
+    """Return the namespace of the class body that defines a function, if that body is running."""
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    frame: FrameType | None = sys._getframe(1)
+    while frame and not any(constant is code for constant in frame.f_code.co_consts):
+        frame = frame.f_back
+    if code is None or frame is None or frame.f_code.co_flags & inspect.CO_OPTIMIZED:
+        return None
+    return frame.f_locals if "__qualname__" in frame.f_locals else None
+
+
+class _ClassBody(list[Any]):
+    """The functions that a class body has marked. Once the class exists, only the displaced ones are kept."""
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        members = vars(owner)
+        kept = {id(inspect.unwrap(member)) for member in members.values() if mark_of(member)}
+        displaced = tuple(
+            (function, members[function.__name__])
+            for function in self
+            if id(inspect.unwrap(function)) not in kept and members.get(function.__name__) is not None
+        )
+        if displaced:
+            setattr(owner, name, displaced)
+        else:
+            delattr(owner, name)
 
 
 def mark_of(value: object) -> Mark | None:

@@ -55,6 +55,17 @@ class Message(_Record, CachedKey):
         return body if self.dst is None else f"{body} {format_route(self.src, self.dst)}"
 
 
+def suggest_keywords(error: TypeError) -> None:
+    """Add advice to Python's error for a message whose fields were passed by position."""
+    classes: list[type[Message]] = [Message]
+    for cls in classes:
+        classes += cls.__subclasses__()
+        if str(error).startswith(f"{cls.__qualname__}.__init__() takes 1 positional argument"):
+            keywords = ", ".join(f"{one.name}=..." for one in fields(cls) if one.name not in ("src", "dst"))
+            error.args = (f"{error}; a message takes its fields as keywords: {cls.__name__}({keywords})",)
+            return
+
+
 def format_route(src: object, dst: object) -> str:
     """Format source and destination as `s1->s2`, or `->s2` for an anonymous message."""
     return f"{'' if src is None else src}->{dst}"

@@ -12,6 +12,7 @@ from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.in_flight import InFlight
 from dscheck.checker.notation.inheritance import find_conflict
+from dscheck.checker.notation.lost_marks import find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
@@ -98,6 +99,8 @@ class Model(VariableOwner):
 
     def __init__(self, **params: Any) -> None:
         cls = type(self)
+        if lost := [one.message for one in find_lost_marks(cls, Model) if one.is_certain]:
+            raise ModelError(lost[0])
         try:
             _initialize(self, cls, params)
         except Exception as error:

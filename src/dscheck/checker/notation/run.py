@@ -115,6 +115,9 @@ class Run(ABC):
     bindings: Bindings
     """The sets, lists, tables and counters that are bound to variables in this run."""
 
+    is_setup = False
+    """Whether it is a run of `setup`, which precedes the lookup of the model's methods."""
+
     cached: Mapping[int, str] | None = None
     """Descriptions of the cached functions that must not read variables, by code object id."""
 

@@ -75,6 +75,8 @@ def _enumerate_runs(
 class SetupRun(Run):
     """One run of `setup`. It follows a script of choices, and after that takes the first option."""
 
+    is_setup = True
+
     def __init__(
         self, model: Model, created: list[Node], layout: Layout | None, script: Sequence[int]
     ) -> None:

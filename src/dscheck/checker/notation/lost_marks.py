@@ -1,0 +1,178 @@
+"""Marked functions that would not be part of the model: replaced, hidden, or outside of the class.
+
+Where the function may have been left out on purpose, the result is a warning instead of an error.
+"""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import sys
+from collections.abc import Iterator
+from inspect import getattr_static, isfunction, unwrap
+from types import CodeType, FunctionType
+from typing import Any, NamedTuple
+
+from dscheck.checker.notation.marks import MARKED, Mark, declared_in, mark_of
+from dscheck.checker.notation.revisions import is_user_class
+from dscheck.checker.notation.source import (
+    SourceFile,
+    first_line,
+    format_line,
+    iter_used_names,
+    list_files,
+    list_functions,
+    read_source,
+)
+
+
+class LostMark(NamedTuple):
+    message: str
+    is_certain: bool
+    """Whether it cannot be on purpose."""
+
+
+def find_lost_marks(model: type, root: type) -> Iterator[LostMark]:
+    """Yield the marked functions that were written for a model, but that it lacks; `root` is `Model`."""
+    classes = list(filter(is_user_class, model.__mro__))
+    for cls in classes:
+        for function, member in vars(cls).get(MARKED, ()):
+            if getattr_static(model, function.__name__, None) is member:  # no subclass has overridden it
+                yield from _explain_displaced(model, cls, function, member)
+    if classes:
+        yield from _find_outside(classes, root)
+
+
+def _explain_displaced(model: type, cls: type, function: FunctionType, member: Any) -> Iterator[LostMark]:
+    """Explain a marked function whose name had another value at the end of its class body."""
+    name, code, mark = function.__name__, unwrap(function).__code__, mark_of(function)
+    assert mark is not None
+    subject = f"{cls.__name__}.{name} ({format_line(code.co_filename, code.co_firstlineno)})"
+    if _wraps(member, function):
+        if not any(one.name == name and one.kind == mark.kind for one in declared_in(model)):
+            wrapper = "a decorator" if isfunction(member) else f"@{type(member).__name__.strip('_')}"
+            advice = "remove it, or give its wrapper @functools.wraps" if isfunction(member) else "remove it"
+            yield LostMark(f"{subject}: {wrapper} hides @{mark.kind}, which would be ignored; {advice}", True)
+        return
+    later = unwrap(member).__code__ if isfunction(member) else None
+    if later and _outline(member) == _outline(function):
+        return
+    other = f"the definition in line {later.co_firstlineno}" if later else "a later attribute"
+    is_conditional = later is not None and _find_indentation(later) != _find_indentation(code)
+    yield LostMark(
+        f"{subject} is marked @{mark.kind}, but {other} has the same name and replaces it; rename one",
+        not is_conditional,
+    )
+
+
+def _wraps(member: Any, function: FunctionType, depth: int = 5) -> bool:
+    """Return whether a class member is the result of decorating the function."""
+    if member is function or depth == 0:
+        return member is function
+    inner = [getattr(member, name, None) for name in ("__wrapped__", "fget", "func")]
+    for cell in (member.__closure__ or ()) if isfunction(member) else ():
+        try:
+            inner.append(cell.cell_contents)
+        except ValueError:  # not bound
+            continue
+    return any(_wraps(part, function, depth - 1) for part in inner if callable(part))
+
+
+def _outline(function: FunctionType) -> tuple[Mark | None, object, CodeType]:
+    """Return what two copies of one definition have in common."""
+    return mark_of(function), function.__annotations__, _strip_lines(unwrap(function).__code__)
+
+
+def _strip_lines(code: CodeType) -> CodeType:
+    constants = tuple(_strip_lines(one) if isinstance(one, CodeType) else one for one in code.co_consts)
+    return code.replace(co_firstlineno=1, co_linetable=b"", co_consts=constants)
+
+
+def _find_indentation(code: CodeType) -> int:
+    line = linecache.getline(code.co_filename, code.co_firstlineno)
+    return len(line) - len(line.lstrip())
+
+
+# -- functions outside of the class
+
+
+def _find_outside(classes: list[type], root: type) -> Iterator[LostMark]:
+    """Yield the marked functions near these classes that no class has, and that no code refers to."""
+    namespaces = {
+        cls.__module__: vars(sys.modules[cls.__module__]) for cls in classes if cls.__module__ in sys.modules
+    }
+    files = {file: namespaces.get(cls.__module__, {}) for cls in classes for file in list_files(cls)}
+    for module, namespace in namespaces.items():  # in a notebook, they can be in other cells
+        marked = (value for value in list(namespace.values()) if mark_of(value) and value.__module__ == module)
+        files |= {unwrap(function).__code__.co_filename: namespace for function in marked}
+    for file, namespace in files.items():
+        if source := read_source(file):
+            yield from _find_in_file(source, namespace, classes, root)
+
+
+def _find_in_file(
+    source: SourceFile, namespace: dict[str, Any], classes: list[type], root: type
+) -> Iterator[LostMark]:
+    for node, scope in source.definitions.items():
+        if isinstance(node, ast.ClassDef) or isinstance(scope, ast.ClassDef):
+            continue
+        kind = next(filter(None, (_find_kind(decorator, namespace) for decorator in node.decorator_list)), "")
+        if not kind or node.name in iter_used_names(scope, attributes=False):
+            continue
+        own = {source.find_class(cls): cls for cls in classes if source.name in list_files(cls)}
+        own.pop(None, None)
+        subject = f"{node.name} ({format_line(source.name, first_line(node))}) is marked @{kind}"
+        is_plain = len(node.decorator_list) == 1  # another decorator may register it
+        previous = _find_previous_class(node, scope)
+        if isinstance(scope, ast.FunctionDef) and source.definitions[scope] in own:
+            lost = LostMark(f"{subject} inside of the method {scope.name}; indent it less", is_plain)
+        elif previous in own:
+            is_file = source.name == namespace.get("__file__")  # a later cell may assign it
+            lost = LostMark(f"{subject}, but is outside of {own[previous].__name__}; indent it", is_plain and is_file)
+        elif scope is source.tree and _is_stray_global(node, previous, namespace, root):
+            lost = LostMark(f"{subject}, but is in no class; move it into the model", False)
+        else:
+            continue
+        if not _is_in_a_model(source, node, root):
+            yield lost
+
+
+def _find_kind(decorator: ast.expr, namespace: dict[str, Any]) -> str:
+    """Return the name of one of the notation's decorators; empty for another one."""
+    match decorator.func if isinstance(decorator, ast.Call) else decorator:
+        case ast.Name(id=name):
+            value = namespace.get(name)
+        case ast.Attribute(value=ast.Name(id=module), attr=name):
+            value = getattr(namespace.get(module), name, None)
+        case _:
+            return ""
+    return value.__name__ if isfunction(value) and value.__module__.startswith(f"{__package__}.") else ""
+
+
+def _find_previous_class(node: ast.FunctionDef, scope: ast.Module | ast.FunctionDef) -> ast.ClassDef | None:
+    """Return the class that a function follows, with at most other functions in between."""
+    before = scope.body[: scope.body.index(node)] if node in scope.body else []
+    previous = next((one for one in reversed(before) if not isinstance(one, ast.FunctionDef)), None)
+    return previous if isinstance(previous, ast.ClassDef) else None
+
+
+def _is_stray_global(
+    node: ast.FunctionDef, previous: ast.ClassDef | None, namespace: dict[str, Any], root: type
+) -> bool:
+    """Return whether a module's function still exists, and was not evidently meant for another model."""
+    neighbour = namespace.get(previous.name) if previous else None
+    is_for_another = isinstance(neighbour, type) and issubclass(neighbour, root)
+    return mark_of(namespace.get(node.name)) is not None and not is_for_another
+
+
+def _is_in_a_model(source: SourceFile, node: ast.FunctionDef, root: type) -> bool:
+    """Return whether any model has the function, as after `setattr` in another file."""
+    models = [root]
+    for model in models:
+        models += model.__subclasses__()
+    codes = (
+        function.__code__
+        for cls in {base for model in models for base in model.__mro__}
+        for function in list_functions(cls)
+    )
+    return any(code.co_filename == source.name and source.find_function(code) is node for code in codes)

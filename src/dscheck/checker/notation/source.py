@@ -1,0 +1,116 @@
+"""The syntax trees of a model's classes and methods, for checks that need not run them."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import sys
+import warnings
+from collections.abc import Iterator
+from functools import cached_property, lru_cache
+from inspect import isfunction, unwrap
+from pathlib import Path
+from types import CodeType, FunctionType
+
+Scope = ast.Module | ast.ClassDef | ast.FunctionDef
+
+
+class SourceFile:
+    """A parsed file, or cell of a notebook."""
+
+    def __init__(self, name: str, tree: ast.Module) -> None:
+        self.name, self.tree = name, tree
+        self.definitions: dict[ast.ClassDef | ast.FunctionDef, Scope] = dict(_iter_definitions(tree, tree))
+        """Each class and function, with the scope that it is defined in."""
+        self._functions = {
+            (node.name, first_line(node)): node for node in self.definitions if isinstance(node, ast.FunctionDef)
+        }
+
+    def find_function(self, code: CodeType) -> ast.FunctionDef | None:
+        """Return the definition of a function of this file; None for a lambda, or if it has moved."""
+        return self._functions.get((code.co_name, code.co_firstlineno))
+
+    def find_class(self, cls: type) -> ast.ClassDef | None:
+        """Return the definition of a class, by a method of its body or else by its qualified name."""
+        prefix = f"{cls.__qualname__}."
+        for function in list_functions(cls):
+            if function.__qualname__.startswith(prefix) and function.__code__.co_filename == self.name:
+                node = self.find_function(function.__code__)
+                scope = node and self.definitions[node]
+                return scope if isinstance(scope, ast.ClassDef) else None
+        classes = (node for node in self.definitions if isinstance(node, ast.ClassDef))
+        return next((node for node in classes if self._qualify(node) == cls.__qualname__), None)
+
+    def _qualify(self, node: ast.ClassDef | ast.FunctionDef) -> str:
+        scope = self.definitions[node]
+        if isinstance(scope, ast.Module):
+            return node.name
+        separator = "." if isinstance(scope, ast.ClassDef) else ".<locals>."
+        return self._qualify(scope) + separator + node.name
+
+    @cached_property
+    def used_names(self) -> frozenset[str]:
+        """The names and attributes that the file refers to, and its strings, which may name more."""
+        return frozenset(iter_used_names(self.tree, attributes=True))
+
+
+def _iter_definitions(
+    node: ast.AST, scope: Scope
+) -> Iterator[tuple[ast.ClassDef | ast.FunctionDef, Scope]]:
+    for child in ast.iter_child_nodes(node):
+        if isinstance(child, ast.ClassDef | ast.FunctionDef):
+            yield child, scope
+            yield from _iter_definitions(child, child)
+        elif not isinstance(child, ast.expr):
+            yield from _iter_definitions(child, scope)
+
+
+def iter_used_names(scope: ast.AST, *, attributes: bool) -> Iterator[str]:
+    """Yield the names and strings within a node, and if `attributes` is set, the attributes."""
+    for node in ast.walk(scope):
+        match node:
+            case ast.Name(id=name) | ast.Constant(value=str(name)):
+                yield name
+            case ast.Attribute(attr=name) if attributes:
+                yield name
+
+
+def first_line(node: ast.ClassDef | ast.FunctionDef) -> int:
+    """Return the first line of a definition, including its decorators."""
+    return node.decorator_list[0].lineno if node.decorator_list else node.lineno
+
+
+def format_line(file: str, line: int) -> str:
+    return f"{Path(file).name}, line {line}"
+
+
+def read_source(name: str) -> SourceFile | None:
+    """Return a parsed file; None if its text is not available, as at a prompt."""
+    linecache.checkcache(name)
+    return _parse(name, "".join(linecache.getlines(name)))
+
+
+@lru_cache(maxsize=32)
+def _parse(name: str, text: str) -> SourceFile | None:
+    try:
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
+            return SourceFile(name, ast.parse(text)) if text else None
+    except (SyntaxError, ValueError, RecursionError):
+        return None
+
+
+def list_functions(cls: type) -> list[FunctionType]:
+    """Return the undecorated functions in the namespace of a class, with those of its properties."""
+    functions = []
+    for member in vars(cls).values():
+        function = member.fget if isinstance(member, property) else member
+        if isinstance(function, FunctionType | staticmethod | classmethod):
+            functions.append(unwrap(function))  # type: ignore[arg-type]
+    return list(filter(isfunction, functions))
+
+
+def list_files(cls: type) -> list[str]:
+    """Return the file of a class, and those of its functions."""
+    own = getattr(sys.modules.get(cls.__module__), "__file__", None)
+    names = [own, *(function.__code__.co_filename for function in list_functions(cls))]
+    return list(dict.fromkeys(filter(None, names)))
