@@ -73,7 +73,9 @@ REFUSED = {
         "Mixin.few",
     ),
     "dedented in a factory": (
-        "def make(base):\n" + indent("class Gate(base): ...\n" + FEW + "return Gate\n") + "Gate = make(Gate)\n",
+        "def make(base):\n"
+        + indent("class Gate(base): ...\n" + FEW + "return Gate\n")
+        + "Gate = make(Gate)\n",
         "outside of Gate",
     ),
 }
@@ -99,7 +101,8 @@ CHECKED = {
     "assigned later": FEW + "Gate.few = few\n",
     "assigned by reflection": FEW + "setattr(Gate, 'f' + 'ew', globals()['f' + 'ew'])\n",
     "assigned in setup": indent("def setup(self):\n" + indent(FEW + "Gate.few = few\n")),
-    "factory": "def make(base):\n" + indent(FEW + "return type('Gate', (base,), {'few': few})\n")
+    "factory": "def make(base):\n"
+    + indent(FEW + "return type('Gate', (base,), {'few': few})\n")
     + "Gate = make(Gate)\n",
 }
 
@@ -123,7 +126,9 @@ UNAFFECTED = {
 
 
 @pytest.mark.parametrize("case", UNAFFECTED)
-def test_a_mark_that_is_left_out_on_purpose_or_by_another_model_is_harmless(case: str, tmp_path: Path) -> None:
+def test_a_mark_that_is_left_out_on_purpose_or_by_another_model_is_harmless(
+    case: str, tmp_path: Path
+) -> None:
     result = explore(load(tmp_path, GATE + UNAFFECTED[case]))
     assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
 

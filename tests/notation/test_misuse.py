@@ -294,8 +294,8 @@ CHANGE = (
         ),
         (
             "forgets",
-            "Protocol.forgets returned None, but a property must return True or False; is a `return` "
-            "missing?",
+            "Protocol.forgets returned None, but a property must return True or False; None comes from a "
+            "path without `return`, or from `x and y` where x is None: write `x is not None`",
         ),
     ],
 )

@@ -126,7 +126,7 @@ _LOGIC: Final = {
 }
 
 LOGIC: Final = "logic"
-"""These give another valid model. Only its author, a goal or a mutant can show that it is not the right one."""
+"""These give another valid model. Only its author, a goal or a mutant can show that it is wrong."""
 GROUPS: Final = {
     "declarations": _DECLARATIONS,
     "values": _VALUES,

@@ -58,7 +58,10 @@ def describe_value(value: object) -> str:
 def _suggest_fix(value: object) -> str:
     match value:
         case None:
-            return "None comes from a path without `return`, or from `x and y` where x is None: write `x is not None`"
+            return (
+                "None comes from a path without `return`, or from `x and y` where x is None: "
+                "write `x is not None`"
+            )
         case _ if hasattr(type(value), "__bool__"):
             return "compare it with something, and write `not` for `~`"
         case (bool(), bool()):

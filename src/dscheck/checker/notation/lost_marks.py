@@ -103,7 +103,9 @@ def _find_outside(classes: list[type], root: type) -> Iterator[LostMark]:
     }
     files = {file: namespaces.get(cls.__module__, {}) for cls in classes for file in list_files(cls)}
     for module, namespace in namespaces.items():  # in a notebook, they can be in other cells
-        marked = (value for value in list(namespace.values()) if mark_of(value) and value.__module__ == module)
+        marked = (
+            value for value in list(namespace.values()) if mark_of(value) and value.__module__ == module
+        )
         files |= {unwrap(function).__code__.co_filename: namespace for function in marked}
     for file, namespace in files.items():
         if source := read_source(file):
@@ -128,7 +130,9 @@ def _find_in_file(
             lost = LostMark(f"{subject} inside of the method {scope.name}; indent it less", is_plain)
         elif previous in own:
             is_file = source.name == namespace.get("__file__")  # a later cell may assign it
-            lost = LostMark(f"{subject}, but is outside of {own[previous].__name__}; indent it", is_plain and is_file)
+            lost = LostMark(
+                f"{subject}, but is outside of {own[previous].__name__}; indent it", is_plain and is_file
+            )
         elif scope is source.tree and _is_stray_global(node, previous, namespace, root):
             lost = LostMark(f"{subject}, but is in no class; move it into the model", False)
         else:

@@ -23,7 +23,9 @@ class SourceFile:
         self.definitions: dict[ast.ClassDef | ast.FunctionDef, Scope] = dict(_iter_definitions(tree, tree))
         """Each class and function, with the scope that it is defined in."""
         self._functions = {
-            (node.name, first_line(node)): node for node in self.definitions if isinstance(node, ast.FunctionDef)
+            (node.name, first_line(node)): node
+            for node in self.definitions
+            if isinstance(node, ast.FunctionDef)
         }
 
     def find_function(self, code: CodeType) -> ast.FunctionDef | None:
@@ -54,9 +56,7 @@ class SourceFile:
         return frozenset(iter_used_names(self.tree, attributes=True))
 
 
-def _iter_definitions(
-    node: ast.AST, scope: Scope
-) -> Iterator[tuple[ast.ClassDef | ast.FunctionDef, Scope]]:
+def _iter_definitions(node: ast.AST, scope: Scope) -> Iterator[tuple[ast.ClassDef | ast.FunctionDef, Scope]]:
     for child in ast.iter_child_nodes(node):
         if isinstance(child, ast.ClassDef | ast.FunctionDef):
             yield child, scope

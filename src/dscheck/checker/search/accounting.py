@@ -127,15 +127,19 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
 
 
 def _find_untested(result: Result) -> Iterator[Doubt]:
-    """Yield the reasons why the limits of a finished search kept properties from failing."""
-    if result.finding is not None or not result.is_partial:
+    """Yield the reasons why the properties of a finished search could not fail."""
+    if result.finding is not None or not result.is_finished:
         return
-    if not result.undecided_by_depth:
+    if result.is_partial and not result.undecided_by_depth:
         remedy = (
             "raise the @bound or, if it limits a counter or a log that grows forever, replace it by a @view"
         )
         yield from (Doubt(reason, remedy) for reason in result.undecided.values())
     vacuous = dict(result.vacuous)
-    if NO_OPERATION in vacuous.values() and all(checked.name in vacuous for checked in result.properties):
+    are_vacuous = all(checked.name in vacuous for checked in result.properties)
+    if result.is_partial and are_vacuous and NO_OPERATION in vacuous.values():
         limit = "--depth" if result.stop == "depth" else "the @bound"
         yield Doubt(f"nothing was tested: {NO_OPERATION} within {limit}", f"raise {limit}")
+    elif result.is_vacuous:
+        remedy = "correct the properties, or choose parameters and limits that exercise them"
+        yield Doubt("nothing was tested: every property is vacuous", remedy)

@@ -26,6 +26,7 @@ from dscheck.checker.search.coverage import Goal, collect_goals, count_actions, 
 from dscheck.checker.search.formulas import check_formula_sizes
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.growth import find_growing
+from dscheck.checker.search.lint.mistakes import find_mistakes
 from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin
@@ -337,6 +338,7 @@ class Exploration:
             symmetry=self._reduction.summarize(report),
             cluster=self._pool.stats if self._pool else None,
             graph=graph,
+            mistakes=self._find_mistakes(report) if finding is None else (),
         )
         return _add_verdict(system, result, self._view_doubt)
 
@@ -353,6 +355,20 @@ class Exploration:
         advisory = list_advisory(self._model, self._request)
         missed = (goal.name for goal in goals if not goal.reached and goal.name not in advisory)
         return next((Finding("sometimes", name) for name in missed), None)
+
+    def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
+        store = report if isinstance(report, SymbolicReport) else self._search
+        found = find_mistakes(
+            self._system,
+            store if self._request.walks is None else None,
+            sum(report.stored) if isinstance(report, Report) else 0,
+            self._request.properties,
+            is_complete=report.stop == "exhausted" and not report.pruned,
+        )
+        try:
+            return tuple(dict.fromkeys(found))
+        except KeyboardInterrupt:  # the result of the search remains valid
+            return ("the search for mistakes in the model was interrupted",)
 
     def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         if self._search is None or self._request.walks is not None or not isinstance(report, Report):

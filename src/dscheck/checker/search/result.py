@@ -83,6 +83,8 @@ class Result(ModelOutcome):
     """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
     untested_durable: tuple[str, ...] = ()
     """Variables declared with `durable`, if no node could crash."""
+    mistakes: tuple[str, ...] = ()
+    """Warnings about probable mistakes in the model, such as a value outside of its annotation."""
     stuck: int
     """States from which the goal of the violated @recoverable property is unreachable."""
     counts: Mapping[str, int | None]
@@ -163,6 +165,13 @@ class Result(ModelOutcome):
     def empty(self) -> tuple[str, ...]:
         """The names of the `vacuous` properties whose parameters range over nothing."""
         return tuple(name for name, reason in self.vacuous if reason == EMPTY_RANGE)
+
+    @property
+    def is_vacuous(self) -> bool:
+        """Whether there are properties, but none of them could fail, and deadlocks were not checked."""
+        vacuous = dict(self.vacuous)
+        is_untested = all(checked.name in vacuous for checked in self.properties)
+        return bool(self.properties) and is_untested and not self.request.deadlock
 
     @property
     def warnings(self) -> tuple[str, ...]:

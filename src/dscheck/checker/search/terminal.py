@@ -28,6 +28,8 @@ _ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "seque
 def format_headline(result: Result) -> str:
     """Return the verdict and its scope in one line."""
     match result.verdict:
+        case Verdict.HOLDS if _checks_nothing(result):
+            return f"{result.model}: no property was checked{_format_scope(result)}"
         case Verdict.HOLDS if result.undecided_by_depth:
             return f"{result.model}: safety holds{_format_scope(result)}{_format_exceptions(result)}"
         case Verdict.HOLDS:
@@ -55,6 +57,17 @@ def format_headline(result: Result) -> str:
             return _format_violation(result)
 
 
+def _checks_nothing(result: Result) -> bool:
+    return not (result.properties or result.request.deadlock)
+
+
+def _list_checked(result: Result) -> list[str]:
+    """Return what "holds" is about, except the goals, which have their own row."""
+    decided = (one for one in result.properties if one.name not in result.undecided)
+    names = [one.name for one in decided if one.kind != "sometimes"]
+    return [*names, "no deadlock"] if result.request.deadlock else names
+
+
 def format_warnings(result: Result) -> Iterator[str]:
     """Yield the caveats that weaken the verdict."""
     if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
@@ -64,8 +77,9 @@ def format_warnings(result: Result) -> Iterator[str]:
             yield f"never enabled{within}: {', '.join(result.never_enabled)}"
         if result.python_calls or result.verdict is Verdict.HOLDS:  # otherwise no property was evaluated
             yield from (f"{name} is vacuous: {reason}" for name, reason in result.vacuous)
-        if result.verdict is Verdict.HOLDS and not (result.properties or result.request.deadlock):
+        if result.verdict is Verdict.HOLDS and _checks_nothing(result):
             yield "no property was checked: mark one with @always, @sometimes or @eventually"
+        yield from result.mistakes
         if result.unchecked_liveness:
             names = _abbreviate_names(result.unchecked_liveness)
             yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
@@ -298,6 +312,11 @@ def format_summary(result: Result) -> Iterator[tuple[str, str]]:
     yield "covered", ", ".join(covered)
     if result.merged:
         yield "merged", f"{plural(result.merged, 'more state')} with the view of an earlier one"
+    if result.verdict is Verdict.HOLDS and (checked := _list_checked(result)):
+        yield "checked", ", ".join(checked)
+    if result.verdict is Verdict.HOLDS and _checks_nothing(result) and result.terminal_states:
+        states = plural(result.terminal_states, "state")
+        yield "terminal", f"{states} with no enabled step; --deadlock shows a run to the nearest"
     if result.stuck:
         yield "stuck", f"{plural(result.stuck, 'state')} cannot reach the goal"
     if result.symmetry is not None:

@@ -1,0 +1,176 @@
+"""Comparisons whose result is fixed by mistake.
+
+A value that is merely never reached is no mistake: many invariants say just that. It must also be excluded by
+an annotation, or be a string that occurs in comparisons only.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from enum import Enum
+from functools import cached_property
+from types import NoneType
+from typing import TYPE_CHECKING, Any, Literal, get_args, get_origin
+
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.source import list_files, read_source
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.rules.fifo import Queue
+from dscheck.checker.search.lint.finite_types import (
+    find_item_type,
+    format_annotation,
+    list_alternatives,
+    list_fields,
+)
+from dscheck.checker.search.lint.methods import UNKNOWN, Method, list_classes, quote
+from dscheck.common.spelling import similar_names
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.system import System
+
+_EQUALITY = ast.Eq | ast.NotEq | ast.Is | ast.IsNot
+_DISPLAY = ast.Tuple | ast.List | ast.Set
+
+
+class Comparisons:
+    """Checks the comparisons of one model after its search."""
+
+    def __init__(self, system: System, misannotated: Collection[str], *, is_complete: bool) -> None:
+        """`misannotated` names the variables and fields that had a value outside of their annotation."""
+        self._system, self._misannotated, self._is_complete = system, misannotated, is_complete
+        self._classes = list_classes(system.model)
+        self._variables = {name for cls in self._classes for name in variables_of(cls)}
+
+    def check(self, method: Method) -> Iterator[str]:
+        """Yield the warnings about one method."""
+        for left, operator, right in method.iter_comparisons():
+            if _is_path(left) and _is_path(right) and ast.dump(left) == ast.dump(right):
+                yield method.warn(left, f"{quote(left)} is compared with itself")
+            elif isinstance(operator, _EQUALITY):
+                for subject, other in ((left, right), (right, left)):
+                    yield from self._check_operand(method, subject, method.infer(subject), other)
+            elif isinstance(operator, ast.In | ast.NotIn) and isinstance(right, _DISPLAY):
+                for other in right.elts:
+                    yield from self._check_operand(method, left, method.infer(left), other)
+            elif isinstance(operator, ast.In | ast.NotIn):
+                item_type = find_item_type(method.infer(right))
+                if item_type is not Any:
+                    yield from self._check_operand(method, right, item_type, left)
+
+    def _check_operand(
+        self, method: Method, subject: ast.expr, annotation: Any, other: ast.expr
+    ) -> Iterator[str]:
+        """Check a comparison of `other` with `subject` or its items, which have the type `annotation`."""
+        name, value = _find_attribute(subject), method.find_global(other)
+        if name in self._misannotated or (value is None and not name):
+            return
+        compared = f"{quote(subject)} is compared with {quote(other)}"
+        if _excludes(annotation, value) or _has_other_class(annotation, other, method.infer(other)):
+            yield method.warn(other, f"{compared}, which {format_annotation(annotation)} excludes")
+        elif isinstance(other, ast.Constant) and type(value) is str and value:
+            is_state = name in self._variables or self._is_field(method, subject)
+            is_listed = any(get_origin(one) is Literal for one in list_alternatives(annotation))
+            if is_state and not is_listed and self._is_never_produced(value):
+                similar = similar_names(value, sorted(self._reached))
+                hint = f"; did you mean {format_value(similar[0])}?" if similar else ""
+                yield method.warn(other, f"{compared}, which no step of the model assigns{hint}")
+
+    def _is_field(self, method: Method, subject: ast.expr) -> bool:
+        classes = method.list_owner_classes(subject) if isinstance(subject, ast.Attribute) else []
+        return any(_find_attribute(subject) in list_fields(cls) for cls in classes)
+
+    def _is_never_produced(self, text: str) -> bool:
+        if text in self._mentioned or text in self._reached:
+            return False
+        return self._is_complete or self._reached <= self._mentioned  # otherwise strings are computed
+
+    @cached_property
+    def _mentioned(self) -> set[str]:
+        """The strings in the model's files and parameters, except in comparisons, and their words."""
+        bases = (base for cls in self._classes for base in cls.__mro__)
+        own = (cls for cls in bases if not cls.__module__.startswith(("dscheck.checker.", "builtins")))
+        sources = filter(None, map(read_source, {file for cls in own for file in list_files(cls)}))
+        strings = {text for source in sources for text in _iter_produced_strings(source.tree)}
+        strings.update(_iter_strings(tuple(self._system.model.params.values()), set()))
+        return strings | {word for text in strings for word in text.split()}
+
+    @cached_property
+    def _reached(self) -> set[str]:
+        """The strings in all values of variables and messages."""
+        slots, seen = self._system.encoding.slots.all(), set[int]()
+        values = (value for slot in slots for value in (slot.place.key, *slot.values))
+        return {text for value in values for text in _iter_strings(value, seen)}
+
+
+def _is_path(node: ast.expr) -> bool:
+    """Return whether an expression only reads a name, attribute or entry."""
+    is_read = isinstance(node, ast.Name | ast.Attribute | ast.Subscript)
+    return is_read and not any(isinstance(inner, ast.Call) for inner in ast.walk(node))
+
+
+def _find_attribute(node: ast.expr) -> str:
+    """Return the attribute that an expression reads, or of which it reads an entry."""
+    while isinstance(node, ast.Subscript):
+        node = node.value
+    return node.attr if isinstance(node, ast.Attribute) else ""
+
+
+def _excludes(annotation: Any, value: Any) -> bool:
+    """Return whether no value of a finite type equals a constant."""
+    if value is UNKNOWN or not isinstance(value, Enum | str | int | NoneType):
+        return False
+    return all(_excludes_constant(one, value) for one in list_alternatives(annotation))
+
+
+def _excludes_constant(annotation: Any, value: Any) -> bool:
+    if get_origin(annotation) is Literal:
+        return value not in get_args(annotation)
+    if annotation in (bool, NoneType):
+        return value not in ((False, True) if annotation is bool else (None,))
+    if not isinstance(annotation, type):
+        return False
+    if issubclass(annotation, Enum) and not isinstance(value, annotation):
+        with suppress(ValueError):
+            return bool(annotation(value) != value)  # the members of a StrEnum equal strings
+        return True
+    return issubclass(annotation, Node)
+
+
+def _has_other_class(annotation: Any, other: ast.expr, other_type: Any) -> bool:
+    """Return whether a node is compared with a string, or a set with a list or with `{}`."""
+    if get_origin(annotation) in (set, frozenset):
+        return isinstance(other, ast.List | ast.Tuple | ast.Dict)
+    classes = [one for one in list_alternatives(annotation) if one is not NoneType]
+    are_nodes = all(isinstance(one, type) and issubclass(one, Node) for one in classes)
+    return are_nodes and other_type is str
+
+
+def _iter_produced_strings(tree: ast.Module) -> Iterator[str]:
+    """Yield the string literals of a file that are neither compared nor docstrings."""
+    skipped: set[ast.AST] = set()
+    for node in ast.walk(tree):  # a node comes before its parts
+        match node:
+            case ast.Compare(left=left, comparators=others):
+                for operand in (left, *others):
+                    skipped.update(operand.elts if isinstance(operand, _DISPLAY) else [operand])
+            case ast.MatchValue(value=inner) | ast.Expr(value=inner):
+                skipped.add(inner)
+            case ast.Constant(value=str(text)) if node not in skipped:
+                yield text
+
+
+def _iter_strings(value: Any, seen: set[int]) -> Iterator[str]:
+    """Yield the strings in a value, without entering a part twice."""
+    if isinstance(value, str):
+        yield str.__str__(value)
+    elif isinstance(value, Queue):
+        yield from _iter_strings(value.head, seen)
+    elif not isinstance(value, int) and id(value) not in seen:
+        seen.add(id(value))
+        is_container = isinstance(value, tuple | frozenset | list | set)
+        parts = value if is_container else [getattr(value, name) for name in list_fields(type(value))]
+        for part in parts:
+            yield from _iter_strings(part, seen)

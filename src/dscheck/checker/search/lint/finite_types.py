@@ -1,0 +1,177 @@
+"""Tests of a value against the finite parts of an annotation: a Literal, an enum, bool or a class of nodes.
+
+Other types, such as `int`, are not checked. Containers and records are checked for their finite parts.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from types import NoneType, UnionType
+from typing import Annotated, Any, Final, Literal, NewType, Union, get_args, get_origin
+
+from dscheck.checker.notation.annotations import annotation_of, resolve
+from dscheck.checker.notation.nodes import Node
+
+Test = Callable[[Any], bool]
+_MAX_DEPTH: Final = 20
+"""Type aliases and records can be recursive."""
+
+
+def find_annotation(cls: type, name: str, model: type) -> Any:
+    """Return the evaluated annotation of a variable or field; `Any` if it has none that can be evaluated."""
+    annotation = annotation_of(cls, name)
+    return Any if annotation is None else evaluate(*annotation, model)
+
+
+def evaluate(annotation: Any, owner: type, model: type) -> Any:
+    """Evaluate an annotation that the checker does not depend on, and that may thus be invalid."""
+    try:
+        return resolve(annotation, owner, "", model)
+    except Exception:
+        return Any
+
+
+def strip_aliases(annotation: Any) -> Any:
+    """Return the type behind NewType, Annotated and `type` statements."""
+    for _ in range(_MAX_DEPTH):
+        if isinstance(annotation, NewType):
+            annotation = annotation.__supertype__
+        elif get_origin(annotation) is Annotated:
+            annotation = get_args(annotation)[0]
+        elif type(annotation).__name__ == "TypeAliasType":
+            annotation = annotation.__value__
+        else:
+            break
+    return annotation
+
+
+def list_alternatives(annotation: Any) -> list[Any]:
+    """Return the types of a union, or the only type."""
+    annotation = strip_aliases(annotation)
+    is_union = get_origin(annotation) in (Union, UnionType)
+    return list(map(strip_aliases, get_args(annotation))) if is_union else [annotation]
+
+
+def find_item_type(annotation: Any) -> Any:
+    """Return the type of the items of a set, a list or a `tuple[T, ...]`, or of the keys of a dict."""
+    annotation = strip_aliases(annotation)
+    origin, arguments = get_origin(annotation), get_args(annotation)
+    if not (arguments and isinstance(origin, type) and issubclass(origin, Collection)):
+        return Any
+    return arguments[0] if origin is not tuple or arguments[1:] == (...,) else Any
+
+
+def find_entry_type(annotation: Any) -> Any:
+    """Return the type of `x[...]`, for a dict or a sequence."""
+    annotation = strip_aliases(annotation)
+    origin, arguments = get_origin(annotation), get_args(annotation)
+    if isinstance(origin, type) and issubclass(origin, Mapping):
+        return arguments[1] if len(arguments) == 2 else Any
+    return find_item_type(annotation)
+
+
+def format_annotation(annotation: Any) -> str:
+    """Format an annotation as it is written, without modules."""
+    alternatives = list_alternatives(annotation)
+    if len(alternatives) > 1:
+        return " | ".join(map(format_annotation, alternatives))
+    annotation = alternatives[0]
+    origin, arguments = get_origin(annotation), get_args(annotation)
+    if origin is Literal:
+        return f"Literal[{', '.join(str(one) if isinstance(one, Enum) else repr(one) for one in arguments)}]"
+    if origin is not None:
+        return f"{format_annotation(origin)}[{', '.join(map(format_annotation, arguments))}]"
+    if annotation is NoneType or annotation is ...:
+        return "..." if annotation is ... else "None"
+    return getattr(annotation, "__name__", None) or re.sub(r"\w+\.", "", str(annotation))
+
+
+class FiniteTypes:
+    """Builds the tests for the annotations of one model."""
+
+    def __init__(self, model: type) -> None:
+        self._model = model
+        self._records: dict[type, Test | None] = {}
+
+    def build_test(self, annotation: Any, depth: int = 0) -> Test | None:
+        """Return a test of whether the annotation allows a value; None if it has no finite part."""
+        alternatives = list_alternatives(annotation)
+        if depth > _MAX_DEPTH:
+            return None
+        if len(alternatives) > 1:
+            return self._build_union_test(alternatives, depth)
+        annotation = alternatives[0]
+        if get_origin(annotation) is Literal:
+            allowed = [(type(one), one) for one in get_args(annotation)]
+            return lambda value: (type(value), value) in allowed
+        if get_origin(annotation) is not None:
+            return self._build_container_test(annotation, depth)
+        if not isinstance(annotation, type):
+            return None
+        if annotation is bool:
+            return lambda value: type(value).__name__ in ("bool", "bool_")  # also NumPy's
+        if issubclass(annotation, Enum | Node):
+            return lambda value: isinstance(value, annotation)
+        if annotation not in self._records:
+            self._records[annotation] = None  # for a field of its own class
+            self._records[annotation] = self._build_record_test(annotation, depth)
+        return self._records[annotation]
+
+    def _build_union_test(self, alternatives: list[Any], depth: int) -> Test | None:
+        tests = [self.build_test(one, depth + 1) for one in alternatives]
+        if not any(tests):
+            return None
+        return lambda value: any(
+            _has_class(value, one) and (test is None or test(value))
+            for one, test in zip(alternatives, tests, strict=True)
+        )
+
+    def _build_container_test(self, annotation: Any, depth: int) -> Test | None:
+        if (item_type := find_item_type(annotation)) is not Any:
+            test = self.build_test(item_type, depth + 1)
+            if test is None:
+                return None
+            return lambda value: not isinstance(value, tuple | frozenset) or all(map(test, value))
+        parts = get_args(annotation) if get_origin(annotation) is tuple else ()
+        tests = [self.build_test(part, depth + 1) for part in parts]
+        if not any(tests):
+            return None
+        return lambda value: (
+            not isinstance(value, tuple)
+            or all(test is None or test(part) for test, part in zip(tests, value, strict=False))
+        )
+
+    def _build_record_test(self, cls: type, depth: int) -> Test | None:
+        tests = {
+            name: test
+            for name in list_fields(cls)
+            if (test := self.build_test(find_annotation(cls, name, self._model), depth + 1))
+        }
+        valid: dict[int, Any] = {}  # by id: many lists share their records
+
+        def test_record(value: Any) -> bool:
+            if id(value) not in valid and type(value) is cls:
+                if not all(test(getattr(value, name)) for name, test in tests.items()):
+                    return False
+                valid[id(value)] = value
+            return True
+
+        return test_record if tests else None
+
+
+def list_fields(cls: type) -> list[str]:
+    """Return the fields of a dataclass or a NamedTuple; none for another class."""
+    return [one.name for one in fields(cls)] if is_dataclass(cls) else list(getattr(cls, "_fields", ()))
+
+
+def _has_class(value: Any, annotation: Any) -> bool:
+    """Return whether a value may have the outer class of an annotation; a list is stored as a tuple."""
+    cls = get_origin(annotation) or annotation
+    if annotation is Any or not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
+        return True
+    if get_origin(annotation) is not None and issubclass(cls, Collection):
+        return isinstance(value, tuple | frozenset)
+    return isinstance(value, int | float) if cls is float else isinstance(value, cls)

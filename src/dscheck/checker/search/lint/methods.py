@@ -1,0 +1,206 @@
+"""The methods that a user wrote for a model and its nodes, as syntax trees with the types of expressions.
+
+Types come from annotations and from a few calls of the notation. `Any` stands for an unknown one.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections.abc import Iterator
+from enum import Enum
+from functools import cached_property
+from inspect import getattr_static, isfunction, ismodule, unwrap
+from types import FunctionType, GenericAlias, NoneType
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.revisions import is_user_class
+from dscheck.checker.notation.source import format_line, list_functions, read_source
+from dscheck.checker.search.lint.finite_types import (
+    evaluate,
+    find_annotation,
+    find_entry_type,
+    find_item_type,
+    list_alternatives,
+)
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+UNKNOWN: Final = object()
+"""The value of an expression that is not a constant."""
+_MAX_QUOTE: Final = 60
+
+
+def list_classes(model: Model) -> list[type]:
+    """Return the classes of a model and of its nodes, without their bases."""
+    return list(dict.fromkeys(map(type, (model, *model.layout.nodes))))
+
+
+def list_methods(model: Model) -> list[Method]:
+    """Return the user's methods whose source is available, unless an override has replaced them."""
+    kinds = {declared.function: declared.kind for declared in declared_in(type(model))}
+    kinds = {unwrap(function): kind for function, kind in kinds.items()}
+    methods: dict[FunctionType, Method] = {}
+    for cls in list_classes(model):
+        for owner in filter(is_user_class, cls.__mro__):
+            for function in list_functions(owner):
+                if function in methods or _is_replaced(cls, function):
+                    continue
+                source = read_source(function.__code__.co_filename)
+                if source and (node := source.find_function(function.__code__)):
+                    methods[function] = Method(model, cls, owner, function, node, kinds.get(function, ""))
+    return sorted(methods.values(), key=lambda one: (one.function.__code__.co_filename, one.node.lineno))
+
+
+def _is_replaced(cls: type, function: FunctionType) -> bool:
+    """Return whether a subclass removes a method, or overrides it without calling it."""
+    member = getattr_static(cls, function.__name__, function)
+    if not isfunction(member):
+        return member is None
+    return unwrap(member) is not function and function.__name__ not in unwrap(member).__code__.co_names
+
+
+class Method:
+    """One method, as part of the class `cls`; `owner` defines it."""
+
+    def __init__(
+        self, model: Model, cls: type, owner: type, function: FunctionType, node: ast.FunctionDef, kind: str
+    ) -> None:
+        self.model, self.cls, self.owner, self.function, self.node = model, cls, owner, function, node
+        self.kind = kind
+        """Its mark; empty for a helper."""
+        self.nodes = [inner for statement in node.body for inner in ast.walk(statement)]
+        """All syntax in its body."""
+        self._types: dict[str, Any] = {}
+
+    def warn(self, node: ast.expr | ast.stmt | ast.pattern, text: str) -> str:
+        """Return a warning about a part of the method."""
+        return f"{self.node.name} ({format_line(self.function.__code__.co_filename, node.lineno)}): {text}"
+
+    def find_global(self, node: ast.expr) -> Any:
+        """Return the value of a literal, a global name, or a member of an enum or module; else UNKNOWN."""
+        match node:
+            case ast.Constant(value=value):
+                return value
+            case ast.Name(id=name) if name not in self._bindings:
+                if name in self.function.__code__.co_freevars:
+                    return self._read_cell(name)
+                return self.function.__globals__.get(name, getattr(builtins, name, UNKNOWN))
+            case ast.Attribute(value=inner, attr=name):
+                owner = self.find_global(inner)
+                if isinstance(owner, type) and issubclass(owner, Enum):
+                    return owner.__members__.get(name, UNKNOWN)
+                return vars(owner).get(name, UNKNOWN) if ismodule(owner) else UNKNOWN
+        return UNKNOWN
+
+    def _read_cell(self, name: str) -> Any:
+        cells = dict(zip(self.function.__code__.co_freevars, self.function.__closure__ or (), strict=True))
+        try:
+            return cells[name].cell_contents
+        except ValueError:  # not bound
+            return UNKNOWN
+
+    def list_owner_classes(self, node: ast.Attribute) -> list[type]:
+        """Return the classes that the object before the dot may have; none if they are unknown."""
+        alternatives = [one for one in list_alternatives(self.infer(node.value)) if one is not NoneType]
+        if not all(isinstance(one, type) and one is not Any for one in alternatives):
+            return []
+        present = list_classes(self.model)
+        return [cls for one in alternatives for cls in [c for c in present if issubclass(c, one)] or [one]]
+
+    def infer(self, node: ast.expr) -> Any:
+        """Return the declared type of an expression."""
+        match node:
+            case ast.Name(id=name):
+                return self._infer_name(name)
+            case ast.Attribute(attr=name):
+                return _agree([self._infer_member(cls, name) for cls in self.list_owner_classes(node)])
+            case ast.Subscript(value=inner, slice=index):
+                return (
+                    self.infer(inner) if isinstance(index, ast.Slice) else find_entry_type(self.infer(inner))
+                )
+            case ast.Call(func=ast.Attribute(value=ast.Name("self"), attr="all" | "in_flight"), args=[kind]):
+                cls = self.find_global(kind)
+                return GenericAlias(list, cls) if isinstance(cls, type) else Any
+            case ast.Call(func=ast.Attribute(value=inner, attr="values"), args=[]):
+                return GenericAlias(list, find_entry_type(self.infer(inner)))
+            case ast.Call(func=ast.Name("choose"), args=[options]):
+                return find_item_type(self.infer(options))
+        return Any
+
+    def _infer_member(self, cls: type, name: str) -> Any:
+        if issubclass(cls, Node) and name == "peers":
+            peers = (peer for node in self.model.all(cls) for peer in node.peers)
+            return GenericAlias(list, _agree(list(map(type, peers))))
+        value = vars(self.model).get(name) if cls is type(self.model) else None
+        if isinstance(value, Node):
+            return type(value)
+        if isinstance(value, list | tuple) and value and all(isinstance(one, Node) for one in value):
+            return GenericAlias(list, _agree(list(map(type, value))))
+        return find_annotation(cls, name, type(self.model))
+
+    def _infer_name(self, name: str) -> Any:
+        if name not in self._types:
+            self._types[name] = Any  # for a name that is defined by itself
+            self._types[name] = _agree([self._infer_binding(one) for one in self._bindings.get(name, ())])
+        return self._types[name]
+
+    def _infer_binding(self, binding: ast.AST) -> Any:
+        match binding:
+            case ast.For(iter=items) | ast.comprehension(iter=items):
+                return find_item_type(self.infer(items))
+            case ast.Assign(value=value):
+                return self.infer(value)
+            case ast.arg(arg="self") if binding in self.node.args.args[:1]:
+                return self.owner if issubclass(self.owner, Node) else self.cls
+            case ast.arg(arg=name) if binding in self.node.args.args:
+                return evaluate(self.function.__annotations__.get(name, Any), self.owner, type(self.model))
+        return Any
+
+    @cached_property
+    def _bindings(self) -> dict[str, list[ast.AST]]:
+        """The places that bind each local name: the loop or assignment if the name is its only target."""
+        statements: dict[ast.AST, ast.AST] = {}
+        bindings: dict[str, list[ast.AST]] = {}
+        for node in (*ast.walk(self.node.args), *self.nodes):  # a statement comes before its target
+            match node:
+                case ast.For(target=target) | ast.comprehension(target=target) | ast.Assign(targets=[target]):
+                    statements[target] = node
+                case (
+                    ast.Name(id=name, ctx=ast.Store())
+                    | ast.arg(arg=name)
+                    | ast.FunctionDef(name=name)
+                    | ast.MatchAs(name=str(name))
+                ):
+                    bindings.setdefault(name, []).append(statements.get(node, node))
+        return bindings
+
+    def iter_comparisons(self) -> Iterator[tuple[ast.expr, ast.cmpop, ast.expr]]:
+        """Yield each comparison of two operands, also those of a `match` statement."""
+        for node in self.nodes:
+            if isinstance(node, ast.Compare):
+                yield from zip([node.left, *node.comparators], node.ops, node.comparators, strict=False)
+            elif isinstance(node, ast.Match):
+                for case in node.cases:
+                    options = (
+                        case.pattern.patterns if isinstance(case.pattern, ast.MatchOr) else [case.pattern]
+                    )
+                    yield from (
+                        (node.subject, ast.Eq(), one.value)
+                        for one in options
+                        if isinstance(one, ast.MatchValue)
+                    )
+
+
+def _agree(types: list[Any]) -> Any:
+    """Return the type if all are the same."""
+    return types[0] if types and all(one == types[0] for one in types) else Any
+
+
+def quote(node: ast.AST) -> str:
+    """Return the source of an expression in backticks, shortened if it is long."""
+    text = ast.unparse(node)
+    return f"`{text}`" if len(text) <= _MAX_QUOTE else f"`{text[: _MAX_QUOTE - 3]}...`"

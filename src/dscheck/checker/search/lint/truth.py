@@ -1,0 +1,132 @@
+"""Conditions that are always true because of their form, such as a method that is not called.
+
+`require` and the result of a property reject these as values, but do not see those inside an expression.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from enum import Enum
+from inspect import getattr_static, isfunction
+
+from dscheck.checker.notation.properties import LIVENESS, SAFETY
+from dscheck.checker.search.lint.methods import Method, list_classes, quote
+
+
+def check_conditions(method: Method) -> Iterator[str]:
+    """Yield a warning for each expression that is tested for truth, and cannot be false."""
+    for condition in dict.fromkeys(_iter_conditions(method)):
+        if reason := _explain_truth(method, condition):
+            yield method.warn(condition, f"{quote(condition)} is always true: {reason}")
+    for left, _, right in method.iter_comparisons():
+        for operand, other in ((left, right), (right, left)):
+            is_data = isinstance(other, ast.Constant) and other.value is not None
+            if is_data and is_method(method, operand):
+                yield method.warn(operand, f"{quote(operand)} is compared, but not called; add ()")
+    if method.kind in (*SAFETY, *LIVENESS):
+        yield from _check_loops(method)
+
+
+def _check_loops(method: Method) -> Iterator[str]:
+    for node in method.nodes:
+        match node:
+            case ast.For(body=[ast.Return(value=ast.expr() as value) as first]) if is_boolean(value):
+                yield method.warn(first, "the loop returns at its first item; write all(...) or any(...)")
+
+
+def _iter_conditions(method: Method) -> Iterator[ast.expr]:
+    """Yield the expressions of which only the truth matters."""
+    for node in method.nodes:
+        match node:
+            case (
+                ast.If(test=test)
+                | ast.IfExp(test=test)
+                | ast.Assert(test=test)
+                | ast.UnaryOp(ast.Not(), test)
+            ):
+                yield from _split(test)
+            case ast.BoolOp(values=[*tests, _]) | ast.comprehension(ifs=tests):
+                yield from (part for test in tests for part in _split(test))
+            case ast.Return(value=ast.BoolOp() as test) if method.kind or _returns_bool(method):
+                yield from _split(test)
+            case ast.Call(func=ast.Name("bool" | "require"), args=[test]):
+                yield from _split(test)
+            case ast.Call(
+                func=ast.Name("all" | "any"), args=[ast.GeneratorExp(elt=test) | ast.ListComp(elt=test)]
+            ):
+                yield from _split(test)
+
+
+def _returns_bool(method: Method) -> bool:
+    return isinstance(method.node.returns, ast.Name) and method.node.returns.id == "bool"
+
+
+def _split(test: ast.expr) -> Iterator[ast.expr]:
+    if isinstance(test, ast.BoolOp):
+        for operand in test.values:
+            yield from _split(operand)
+    else:
+        yield test
+
+
+def _explain_truth(method: Method, condition: ast.expr) -> str:
+    """Return why a condition cannot be false, with the fix; empty if it can."""
+    match condition:
+        case ast.GeneratorExp():
+            return "it is a generator; write all(...) or any(...) around it"
+        case ast.ListComp(elt=item, generators=loops) | ast.SetComp(elt=item, generators=loops):
+            if is_boolean(item) and not any(loop.ifs for loop in loops):
+                return "unless it is empty; write all(...) or any(...) around it"
+        case ast.Tuple(elts=[first, *_]) | ast.List(elts=[first, *_]) if is_boolean(first):
+            return "it is a collection; join conditions with `and` or `or`"
+        case ast.Lambda():
+            return "it is a function; write its body instead"
+        case ast.Call(func=ast.Name() as function) if method.find_global(function) in (map, filter):
+            return "it is an iterator; write all(...) or any(...) around it"
+        case ast.Constant(value=str(text)) if text:
+            return "it is a string; compare something with it"
+        case ast.Attribute() if isinstance(value := method.find_global(condition), Enum) and value:
+            return "it is a constant; compare something with it"
+    if is_method(method, condition) and not _is_called(method, condition):
+        return "it is not called; add ()"
+    return ""
+
+
+def is_boolean(node: ast.expr) -> bool:
+    """Return whether an expression is evidently a condition."""
+    match node:
+        case ast.Compare() | ast.UnaryOp(op=ast.Not()) | ast.Call(func=ast.Name("all" | "any")):
+            return True
+        case ast.BoolOp(values=operands):
+            return any(map(is_boolean, operands))
+    return False
+
+
+def is_method(method: Method, node: ast.expr) -> bool:
+    """Return whether an expression names a function or method."""
+    if not isinstance(node, ast.Attribute):
+        return isinstance(node, ast.Name) and isfunction(method.find_global(node))
+    owners = (method.model, *method.model.layout.nodes)
+    if any(node.attr in vars(owner) for owner in owners):
+        return False
+    classes = method.list_owner_classes(node)
+    members = [getattr_static(cls, node.attr, None) for cls in classes]
+    if not classes and isinstance(node.value, ast.Name):  # some node, unless a record has such a field
+        nodes = list_classes(method.model)[1:]
+        members = [getattr_static(cls, node.attr) for cls in nodes if hasattr(cls, node.attr)]
+        members += [None] if _is_field_name(method, node.attr) else []
+    return bool(members) and all(map(isfunction, members))
+
+
+def _is_field_name(method: Method, name: str) -> bool:
+    classes = (value for value in method.function.__globals__.values() if isinstance(value, type))
+    return any(name in vars(cls).get("__annotations__", ()) for cls in classes)
+
+
+def _is_called(method: Method, function: ast.expr) -> bool:
+    """Return whether the same expression is called on its own condition, as an optional hook is."""
+    text = ast.dump(function)
+    tests = (node for node in method.nodes if isinstance(node, ast.If | ast.IfExp | ast.BoolOp))
+    around = (inner for test in tests if function in ast.walk(test) for inner in ast.walk(test))
+    return any(isinstance(node, ast.Call) and ast.dump(node.func) == text for node in around)

@@ -1,0 +1,81 @@
+"""Code that has no effect: a result that is dropped, or a method that is neither marked nor called."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator, Sequence
+from difflib import get_close_matches
+from inspect import isfunction
+from typing import Final
+
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.source import read_source
+from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.search.lint.methods import Method, list_classes, quote
+from dscheck.checker.search.lint.truth import is_boolean, is_method
+
+_PURE_SET_METHODS: Final = ("union", "intersection", "difference", "symmetric_difference", "_replace")
+_REFLECTION: Final = frozenset(("getattr", "methodcaller", "attrgetter"))
+
+
+def check_statements(method: Method) -> Iterator[str]:
+    """Yield a warning for each statement that computes something and drops it."""
+    variables = {name for cls in list_classes(method.model) for name in variables_of(cls)}
+    read = {node.id for node in method.nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)}
+    read.update(
+        name for node in method.nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names
+    )
+    for node in method.nodes:
+        match node:
+            case ast.Expr(value=value) if advice := _advise_on_dropped(method, value):
+                yield method.warn(node, f"{quote(value)} has no effect; {advice}")
+            case ast.Assign(targets=[ast.Name(id=name)]) if name in variables and name not in read:
+                advice = f"write the owner of the variable, as in `self.{name} = ...`"
+                yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
+
+
+def _advise_on_dropped(method: Method, value: ast.expr) -> str:
+    match value:
+        case ast.Compare() | ast.UnaryOp(op=ast.Not()):
+            return "write require(...) or `return` for a condition, and `=` for an assignment"
+        case ast.Call(func=ast.Attribute(attr=name) as function) if name in _PURE_SET_METHODS:
+            is_own = any(name in vars(cls) for cls in list_classes(method.model))
+            return "" if is_own else f"assign the result to {quote(function.value)}"
+        case ast.Call(func=function):
+            cls = method.find_global(function)
+            return "pass it to send(...)" if isinstance(cls, type) and issubclass(cls, Message) else ""
+    return "add () to call it" if is_method(method, value) else ""
+
+
+def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
+    """Yield a warning for each unused method that looks like a step, a property or an override."""
+    sources = filter(None, map(read_source, {one.function.__code__.co_filename for one in methods}))
+    used = {name for source in sources for name in source.used_names}
+    if _REFLECTION.intersection(name for one in methods for name in one.function.__code__.co_names):
+        return
+    for method in methods:
+        name = method.node.name
+        if method.kind or name in used or name.startswith("_") or method.node.decorator_list:
+            continue
+        inherited = {
+            other
+            for base in method.cls.__mro__
+            for other, member in vars(base).items()
+            if base is not method.owner and isfunction(member)
+        }
+        if name not in inherited and (advice := _advise_on_unused(method, inherited)):
+            yield method.warn(method.node, f"it is neither marked nor called; {advice}")
+
+
+def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
+    if similar := get_close_matches(method.node.name, sorted(inherited), n=1, cutoff=0.8):
+        return f"should it override `{similar[0]}`?"
+    if method.cls is not type(method.model):
+        return ""
+    for node in method.nodes:
+        match node:
+            case ast.Call(func=ast.Name("require")) | ast.Attribute(ctx=ast.Store()):
+                return "is @action or @receive missing?"
+            case ast.Return(value=ast.expr() as value) if is_boolean(value):
+                return "is @always or another decorator missing?"
+    return ""
