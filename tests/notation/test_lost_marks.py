@@ -16,7 +16,7 @@ from dscheck.checker.catalogue import load_class
 GATE = """\
 import functools
 import dscheck
-from dscheck import *
+from dscheck import Model, action, always, require, sometimes, var
 
 def logged(function):
     return functools.wraps(function)(lambda self: function(self))

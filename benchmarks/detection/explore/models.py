@@ -14,7 +14,8 @@ SKELETON: Final = """\
 ${future}from enum import Enum
 from typing import Literal, NamedTuple
 
-from dscheck import *
+from dscheck import Message, Model, Node, action, always, choose, each, eventually, leads_to
+from dscheck import param, receive, require, var
 
 $declaration
 

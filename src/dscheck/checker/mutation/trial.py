@@ -13,6 +13,7 @@ from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.counterexample import plain_counterexamples
+from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.checker.search.explore import explore
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.result import Result
@@ -100,7 +101,7 @@ class Trial:
             # Those that the original satisfies catch mutants too, for which they must be selected.
             missed = set(advisory).intersection(self.original.unreached)
             options["properties"] = [one.name for one in self.original.properties if one.name not in missed]
-        with plain_counterexamples():
+        with plain_counterexamples(), skip_mistakes():
             try:
                 return explore(self.model, **options)
             except NotSymmetric:  # the mutation has broken the symmetry
@@ -125,7 +126,8 @@ class Trial:
         return build(status="caught", explanation=explanation, caught_by=name, steps=steps)
 
     def _classify_uncaught(self, build: _Build, result: Result, is_reached: bool) -> Mutant:
-        if result.verdict is not Verdict.HOLDS:
+        is_only_vacuous = result.is_vacuous and result.is_finished and not result.undecided
+        if result.verdict is not Verdict.HOLDS and not is_only_vacuous:
             return build(status="undecided", explanation=self._explain_undecided(result))
         if not is_reached and result.stop == "exhausted":
             explanation = "no step runs this code at this size"

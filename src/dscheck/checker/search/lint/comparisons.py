@@ -42,6 +42,7 @@ class Comparisons:
         """`misannotated` names the variables and fields that had a value outside of their annotation."""
         self._system, self._misannotated, self._is_complete = system, misannotated, is_complete
         self._classes = list_classes(system.model)
+        self._reported: set[tuple[Method, str]] = set()
         self._variables = {name for cls in self._classes for name in variables_of(cls)}
 
     def check(self, method: Method) -> Iterator[str]:
@@ -73,7 +74,13 @@ class Comparisons:
         elif isinstance(other, ast.Constant) and type(value) is str and value:
             is_state = name in self._variables or self._is_field(method, subject)
             is_listed = any(get_origin(one) is Literal for one in list_alternatives(annotation))
-            if is_state and not is_listed and self._is_never_produced(value):
+            if (
+                is_state
+                and not is_listed
+                and self._is_never_produced(value)
+                and (method, value) not in self._reported
+            ):
+                self._reported.add((method, value))
                 similar = similar_names(value, sorted(self._reached))
                 hint = f"; did you mean {format_value(similar[0])}?" if similar else ""
                 yield method.warn(other, f"{compared}, which no step of the model assigns{hint}")

@@ -6,7 +6,7 @@ Other types, such as `int`, are not checked. Containers and records are checked 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from types import NoneType, UnionType
@@ -134,7 +134,7 @@ class FiniteTypes:
             test = self.build_test(item_type, depth + 1)
             if test is None:
                 return None
-            return lambda value: not isinstance(value, tuple | frozenset) or all(map(test, value))
+            return lambda value: not _is_container(value) or all(map(test, value))
         parts = get_args(annotation) if get_origin(annotation) is tuple else ()
         tests = [self.build_test(part, depth + 1) for part in parts]
         if not any(tests):
@@ -167,11 +167,15 @@ def list_fields(cls: type) -> list[str]:
     return [one.name for one in fields(cls)] if is_dataclass(cls) else list(getattr(cls, "_fields", ()))
 
 
+def _is_container(value: Any) -> bool:
+    return isinstance(value, Iterable) and not isinstance(value, str | bytes)
+
+
 def _has_class(value: Any, annotation: Any) -> bool:
-    """Return whether a value may have the outer class of an annotation; a list is stored as a tuple."""
+    """Return whether a value may have the outer class of an annotation; any container stands for another."""
     cls = get_origin(annotation) or annotation
     if annotation is Any or not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
         return True
     if get_origin(annotation) is not None and issubclass(cls, Collection):
-        return isinstance(value, tuple | frozenset)
+        return _is_container(value)
     return isinstance(value, int | float) if cls is float else isinstance(value, cls)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.lost_marks import find_lost_marks
@@ -17,6 +19,19 @@ from dscheck.checker.search.lint.values import find_excluded_values
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.coverage import StateStore
+
+
+_is_skipped: ContextVar[bool] = ContextVar("mistakes are not looked for", default=False)
+
+
+@contextmanager
+def skip_mistakes() -> Iterator[None]:
+    """Do not look for mistakes in this block, for a caller that has made them on purpose."""
+    token = _is_skipped.set(True)
+    try:
+        yield
+    finally:
+        _is_skipped.reset(token)
 
 
 def find_mistakes(
@@ -36,6 +51,8 @@ def find_mistakes(
         selected: The names of the selected properties; None for all.
         is_complete: Whether all reachable states were visited.
     """
+    if _is_skipped.get():
+        return
     yield from (lost.message for lost in find_lost_marks(type(system.model), Model))
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()

@@ -76,7 +76,8 @@ def _explain_truth(method: Method, condition: ast.expr) -> str:
         case ast.GeneratorExp():
             return "it is a generator; write all(...) or any(...) around it"
         case ast.ListComp(elt=item, generators=loops) | ast.SetComp(elt=item, generators=loops):
-            if is_boolean(item) and not any(loop.ifs for loop in loops):
+            is_unfiltered = len(loops) == 1 and not loops[0].ifs and not _has_default(method, condition)
+            if is_unfiltered or is_boolean(item) or method.infer(item) is bool:
                 return "unless it is empty; write all(...) or any(...) around it"
         case ast.Tuple(elts=[first, *_]) | ast.List(elts=[first, *_]) if is_boolean(first):
             return "it is a collection; join conditions with `and` or `or`"
@@ -91,6 +92,12 @@ def _explain_truth(method: Method, condition: ast.expr) -> str:
     if is_method(method, condition) and not _is_called(method, condition):
         return "it is not called; add ()"
     return ""
+
+
+def _has_default(method: Method, value: ast.expr) -> bool:
+    """Return whether an expression may be used for its value, as in `[...] or default`."""
+    choices = (node for node in method.nodes if isinstance(node, ast.BoolOp) and isinstance(node.op, ast.Or))
+    return any(value in node.values[:-1] for node in choices)
 
 
 def is_boolean(node: ast.expr) -> bool:
