@@ -154,10 +154,8 @@ def test_before_that_never_reads_is_refused(holds):
 
 
 def test_before_that_reads_conditionally_is_allowed():
-    assert (
-        check_step_property(lambda m, b: before(lambda: all(p.term for p in b.peers))).verdict
-        is Verdict.HOLDS
-    )
+    result = check_step_property(lambda m, b: before(lambda: all(p.term for p in b.peers)))
+    assert (result.finding, result.vacuous) == (None, (("kept", "it reads no variable"),))
 
 
 def test_parameters_range_over_ranges_and_subsets():

@@ -154,7 +154,7 @@ def test_a_leads_to_whose_condition_never_holds_is_vacuous() -> None:
             return self.broken, False
 
     result = explore(Idle())
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     assert "repaired is vacuous: its trigger (the first condition) never holds" in result.warnings
 
 

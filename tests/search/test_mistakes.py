@@ -237,7 +237,7 @@ def test_a_mistake_fails_a_strict_run(tmp_path: Path) -> None:
 def test_a_message_without_keywords_gets_a_hint(tmp_path: Path) -> None:
     run = dscheck("explore", write(tmp_path, "s.send(s, Vote('no'))"))
     assert run.exit_code == 4
-    assert "a message takes its fields as keywords: Vote(answer=...)" in run.output
+    assert "a message takes keywords, as in Vote(field=value)" in run.output
 
 
 @pytest.mark.sampled(10)

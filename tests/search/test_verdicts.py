@@ -61,7 +61,7 @@ def test_parameters_with_an_empty_range_are_vacuous() -> None:
     result = explore(Lonely())
     assert result.sentence() == "Lonely never reaches somebody in any of 5 states"
     result = explore(Lonely(), properties=["nobody"])
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     assert result.warnings == ("nobody is vacuous: its parameters have an empty range",)
 
 

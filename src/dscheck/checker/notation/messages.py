@@ -61,8 +61,7 @@ def suggest_keywords(error: TypeError) -> None:
     for cls in classes:
         classes += cls.__subclasses__()
         if str(error).startswith(f"{cls.__qualname__}.__init__() takes 1 positional argument"):
-            keywords = ", ".join(f"{one.name}=..." for one in fields(cls) if one.name not in ("src", "dst"))
-            error.args = (f"{error}; a message takes its fields as keywords: {cls.__name__}({keywords})",)
+            error.args = (f"{error}; a message takes keywords, as in {cls.__name__}(field=value)",)
             return
 
 
