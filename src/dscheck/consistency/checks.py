@@ -179,7 +179,7 @@ class HistoryChecks:
         if not self._abort_reason:
             try:
                 results = self.check_family(family, names)
-                if self.history.hints.get("incomplete"):
+                if self.history.metadata.is_truncated:
                     results = [undecided_if_holds(result, TRUNCATED_REASON) for result in results]
             except ABORT_EXCEPTIONS as error:
                 self._abort_reason = describe_abort(error)

@@ -85,7 +85,7 @@ class _RecordedWrites:
         self._written = set(zip(micro.key[puts].tolist(), micro.value[puts].tolist(), strict=True))
         puts &= (history.outcome != FAIL)[rows]
         counts = Counter(zip(micro.key[puts].tolist(), micro.value[puts].tolist(), strict=True))
-        self._initial = history.values.code(history.hints.get("initial"))
+        self._initial = history.values.code(history.metadata.initial)
         self._repeats = any(count > 1 or value == self._initial for (_, value), count in counts.items())
         self._counters = set(micro.key[micro.kind == INCREMENT].tolist())
         self._collections = set(micro.key[np.isin(micro.kind, (APPEND, ADD))].tolist())

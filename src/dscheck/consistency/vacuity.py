@@ -206,7 +206,7 @@ def _measure_values(history: History, decisions: Decisions) -> Activity:
         has_id_call = bool((history.calls(*sources) & ok).any())
     has_values = not (np.isin(stored, empty).all() and np.isin(observed, empty).all())
     return Activity(
-        has_values=has_values or (history.hints.get("initial") is not None and not has_id_call),
+        has_values=has_values or (history.metadata.initial is not None and not has_id_call),
         has_storing_call=len(stored) > 0,
         has_observing_call=len(observed) > 0,
         has_id_call=has_id_call,

@@ -11,6 +11,7 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.metadata import Metadata
 from dscheck.histories.values import NIL, Codes, Values
 
 OK: Final = 0
@@ -244,6 +245,15 @@ class History:
     def calls(self, *functions: str) -> npt.NDArray[np.bool_]:
         """Return a mask of the rows that call one of these functions."""
         return np.array([name in functions for name in self.functions], np.bool_)[self.function]
+
+    @property
+    def metadata(self) -> Metadata:
+        """The `hints` that affect a verdict."""
+        return Metadata.from_hints(self.hints)
+
+    def with_initial(self, initial: Any) -> History:
+        """Return the history in which every key starts with this value."""
+        return replace(self, hints={**self.hints, "initial": initial})
 
     @property
     def has_keys(self) -> bool:

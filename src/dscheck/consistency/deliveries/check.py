@@ -98,7 +98,7 @@ def check(history: History, datatype: str, levels: Sequence[str], limits: Limits
     ]
     return (
         [undecided_if_violated(result, MISSING_PARTS_REASON) for result in results]
-        if history.hints.get("partial")
+        if history.metadata.is_partial
         else results
     )
 

@@ -392,7 +392,7 @@ class LogChecker:
         """
         history = self._history
         resets = (history.calls("assign") | history.calls("seek")) & (history.outcome != FAIL)
-        kept_since = date_assignments(history) if "maelstrom" in history.hints else {}
+        kept_since = date_assignments(history) if history.metadata.is_maelstrom_run else {}
         resets &= not kept_since
         resets |= mark_polls(history) & (history.outcome == FAIL)
         resets |= history.calls("subscribe").any()

@@ -28,7 +28,7 @@ class QueueChecker:
     def __init__(self, history: History, datatype: str) -> None:
         put, take = PUTS_AND_TAKES[datatype]
         self._recorded_rows = len(history)
-        self._history = history = add_initial_puts(history, put) if history.hints.get("initial") else history
+        self._history = history = add_initial_puts(history, put) if history.metadata.initial else history
         self._is_drained = datatype == "total-queue"
         takes = np.flatnonzero(history.calls(take) & (history.outcome != FAIL))
         self._takes = takes[np.argsort(history.key[takes], kind="stable")]

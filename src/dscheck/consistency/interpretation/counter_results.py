@@ -57,7 +57,7 @@ def _mark_reachable(history: History, rows: Codes) -> npt.NDArray[np.bool_] | No
     if (results == np.abs(amounts[rows])).all():
         return None
     below, above = _compute_bounds(history, amounts, rows)
-    start = _to_floats([history.hints.get("initial")])[0]
+    start = _to_floats([history.metadata.initial])[0]
     possible: npt.NDArray[np.bool_] = (start + below <= results) & (results <= start + above)
     return possible
 

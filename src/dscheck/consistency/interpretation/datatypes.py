@@ -75,7 +75,7 @@ def _detect_name(history: History) -> str:
         kinds = {MICRO_KINDS[kind] for kind in history.micro.kinds}
         return next(name for name, supported in _BY_KINDS.items() if kinds <= supported)
     used = {history.functions[number] for number in np.unique(history.function)}
-    initial = history.hints.get("initial")
+    initial = history.metadata.initial
     if used == {"peek"} and isinstance(initial, tuple) and len(initial) > 1:
         raise DscheckError(
             f"{history.name} has only peeks, whose results differ between a queue, a stack and a priority "

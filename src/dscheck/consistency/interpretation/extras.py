@@ -74,7 +74,7 @@ def _restore_method_names(history: History, specified: Sequence[str]) -> History
 
 
 def _starts_empty(history: History, model: str | Specification | None) -> bool:
-    if history.hints.get("initial") is not None:
+    if history.metadata.initial is not None:
         return False
     if not isinstance(model, Specification):
         return "initial" not in (model or "")

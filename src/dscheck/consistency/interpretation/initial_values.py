@@ -44,7 +44,7 @@ def check_initial_option(
         )
     if is_own(specification):
         raise DscheckError(f"the initial state of {datatype} is in its method initial(): leave {option} out")
-    used = history.hints.get("initial") if specification is None else specification.beginning
+    used = history.metadata.initial if specification is None else specification.beginning
     if not same(used, None if is_unknown else initial):
         problem = "has no initial value" if used is None else f"has the initial value {format_literal(used)}"
         raise DscheckError(f"this {datatype} {problem}, so {option} has no effect: leave it out")
@@ -55,7 +55,7 @@ def apply_initial_value(history: History, specification: Specification) -> tuple
 
     Raises DscheckError if the value looks like a map with one value per key.
     """
-    declared = history.hints.get("initial")
+    declared = history.metadata.initial
     initial = _find_initial_value(specification, declared)
     _reject_per_key_values(history, specification, initial)
     if isinstance(specification, SPECIFICATIONS["bank"]) and initial is None:
@@ -67,9 +67,7 @@ def apply_initial_value(history: History, specification: Specification) -> tuple
         f"the history declares the initial value {format_literal(declared)}; it is checked with "
         f"{format_literal(initial)}, as requested"
     )
-    return replace(history, hints={**history.hints, "initial": initial}), () if declared is None else (
-        warning,
-    )
+    return history.with_initial(initial), () if declared is None else (warning,)
 
 
 def _find_initial_value(specification: Specification, declared: Any) -> Any:
@@ -108,7 +106,7 @@ def add_initial_puts(history: History, function: str) -> History:
 
     The new operations come last in row order and first in time.
     """
-    initial = history.hints["initial"]
+    initial = history.metadata.initial
     elements = [history.values.code(element) for element in ([None] if initial is True else initial)]
     keys = np.unique(history.key[history.outcome != FAIL])
     count = len(keys) * len(elements)
@@ -138,7 +136,7 @@ def strip_initial_elements(history: History) -> History:
 
     A read that lacks this prefix becomes a list with one element that was never appended.
     """
-    prefix = history.hints.get("initial")
+    prefix = history.metadata.initial
     if not isinstance(prefix, tuple) or not prefix:
         return history
     values = history.values
@@ -157,7 +155,7 @@ def strip_initial_elements(history: History) -> History:
         value = micro.value.copy()
         value[is_read] = strip(value[is_read])
         micro = replace(micro, value=value)
-    return replace(history, result=result, micro=micro, hints={**history.hints, "initial": None})
+    return replace(history.with_initial(None), result=result, micro=micro)
 
 
 def _strip_prefix(values: Values, code: int, prefix: tuple[Any, ...]) -> int:

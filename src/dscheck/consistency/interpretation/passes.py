@@ -151,9 +151,11 @@ def _declare_initial(state: Interpretation) -> Interpretation:
     decisions, history = state.decisions, state.history
     if decisions.initial is None:
         return state
-    hints = {**history.hints, "initial": None if decisions.is_initial_unknown else decisions.initial}
+    initial = None if decisions.is_initial_unknown else decisions.initial
     guesses = tuple(guess for guess in history.account.guesses if guess.name != "initial")
-    return state.change(lambda one: replace(one, hints=hints, account=replace(one.account, guesses=guesses)))
+    return state.change(
+        lambda one: replace(one.with_initial(initial), account=replace(one.account, guesses=guesses))
+    )
 
 
 def _move_values_to_results(state: Interpretation) -> Interpretation:

@@ -52,7 +52,7 @@ def is_bank(history: History) -> bool:
     if history.micro is not None:
         return False
     functions = {history.functions[number] for number in np.unique(history.function)}
-    if functions & {"transfer", "total"} or history.hints.get("datatype") == "bank":
+    if functions & {"transfer", "total"} or history.metadata.datatype == "bank":
         return True
     results = np.unique(history.result[_find_ok_reads(history)])
     return any(isinstance(history.values.value(int(code)), dict) for code in results)
@@ -164,13 +164,11 @@ def _check_linearizable(history: History, limits: Limits) -> LevelResult:
     """Check whether the bank is linearizable, either allowing overdrafts or refusing them."""
     budget = Budget(limits)
     (strict,) = linearizability.check(
-        history, Bank(history.hints.get("initial"), overdraft=True), limits=budget.remaining()
+        history, Bank(history.metadata.initial, overdraft=True), limits=budget.remaining()
     )
     refused = history.result[history.calls("transfer")] == history.values.code(False)
     if strict.verdict is Verdict.VIOLATED and refused.any():
-        (strict,) = linearizability.check(
-            history, Bank(history.hints.get("initial")), limits=budget.remaining()
-        )
+        (strict,) = linearizability.check(history, Bank(history.metadata.initial), limits=budget.remaining())
     return strict
 
 
@@ -251,8 +249,8 @@ def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
         if type(total := history.values.value(int(history.result[row]))) in (int, Decimal):
             sums[row] = total
     counts = Counter(sums.values())
-    initial = parse_balances(history.hints.get("initial"))
-    initial_total = history.hints.get("total") if initial is None else _sum_balances(initial)
+    initial = parse_balances(history.metadata.initial)
+    initial_total = history.metadata.total if initial is None else _sum_balances(initial)
     if not counts or (len(counts) == 1 and initial_total in (None, *counts)):
         return None
     expected = initial_total if isinstance(initial_total, int) else counts.most_common(1)[0][0]
@@ -273,7 +271,7 @@ def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
 
 
 def _find_negative_balance(history: History, balances: _Balances) -> Anomaly | None:
-    if history.hints.get("negative_balances"):
+    if history.metadata.allows_negative_balances:
         return None
     negative = [
         (row, account, amount)

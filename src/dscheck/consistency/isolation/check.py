@@ -101,7 +101,7 @@ def check(
         results = mixed_objects.decide_by_serial_order(history, results, budget)
     failed = FailedWrites(history)
     results = {name: failed.annotate(result) for name, result in results.items()}
-    if is_lists and history.hints.get("partial"):
+    if is_lists and history.metadata.is_partial:
         results = {
             name: undecided_if_violated(result, MISSING_PARTS_REASON) for name, result in results.items()
         }

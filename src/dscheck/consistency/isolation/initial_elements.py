@@ -24,7 +24,7 @@ from dscheck.histories.values import NIL
 
 def encode_initial_elements(history: History) -> tuple[int, ...]:
     """Return the codes of the elements that every key starts with. Raise DscheckError for a non-list."""
-    initial = history.hints.get("initial")
+    initial = history.metadata.initial
     if not initial:
         return ()
     if not isinstance(initial, list | tuple | set | frozenset):
@@ -54,8 +54,7 @@ def strip_initial_elements(history: History) -> tuple[History, tuple[Anomaly, ..
         [values.add_list(*pair) for pair in zip(codes.tolist(), stripped, strict=True)]
     )[code_indices]
     bad_reads = np.flatnonzero(is_ok_read)[~has_prefix[code_indices]]
-    hints = {name: value for name, value in history.hints.items() if name != "initial"}
-    reduced = replace(history, micro=replace(micro, value=column), values=values, hints=hints)
+    reduced = replace(history.with_initial(None), micro=replace(micro, value=column), values=values)
     return reduced, (_explain_missing_prefix(history, initial, bad_reads),) if len(bad_reads) else ()
 
 

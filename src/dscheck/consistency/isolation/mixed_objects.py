@@ -114,7 +114,7 @@ def try_quick_serial_order(history: History, budget: Budget) -> LevelResult | No
 
 
 def _search_serial_order(history: History, level: str, limits: Limits) -> LevelResult:
-    specification = MultiRegister(history.hints.get("initial"))
+    specification = MultiRegister(history.metadata.initial)
     subject = _remove_sessions(history) if level == "serializable" else history
     (result,) = linearizability.check(
         subject, specification, level=_SINGLE_OBJECT_LEVELS[level], limits=limits
@@ -146,7 +146,7 @@ def _split_by_object_kind(history: History) -> Iterator[History]:
     for change in (APPEND, ADD, WRITE):
         others = np.unique(micro.key[changes & (kind != change)])
         keys = np.setdiff1d(micro.key[kind == change], others)
-        if len(keys) and (change == WRITE or not history.hints.get("initial")):
+        if len(keys) and (change == WRITE or not history.metadata.initial):
             yield _select_micro_operations(history, np.isin(micro.key, keys) & (kind != SCAN))
 
 

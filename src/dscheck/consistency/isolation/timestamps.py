@@ -114,7 +114,7 @@ def _check_level(history: History, level: str) -> LevelResult:
         ),
         (micro.offsets, micro.kind, micro.key, micro.value),
         (np.array(values.offsets, np.int64), np.array(values.items, np.int64)),
-        initial=values.code(history.hints.get("initial")),
+        initial=values.code(history.metadata.initial),
         serializable=level.endswith("serializable"),
         sessions=level.startswith("strong-"),
         time=level.startswith("strong-timestamped") and history.ordered_in_time,

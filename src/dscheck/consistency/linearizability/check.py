@@ -71,7 +71,7 @@ def check(
     Raises DscheckError if no data type is detected, if the specification lacks a function or raises, or if
     the history does not record the order that the level needs.
     """
-    is_guessed = specification is None and "datatype" not in history.hints
+    is_guessed = specification is None and history.metadata.datatype is None
     state = interpret_as(history, specification or build_specification(history), is_guessed=is_guessed)
     return check_interpreted(state, level, limits or Limits())
 
@@ -109,7 +109,7 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
         ):
             result = _recheck_as_reentrant(result, state.recorded, budget)
     result = replace(result, warnings=(*warnings, *result.warnings))
-    return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.hints.get("partial") else result]
+    return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result]
 
 
 def _recheck_other_readings(

@@ -122,7 +122,7 @@ def _format_overwrite(history: History, row: int) -> str:
 
 def _is_initial(history: History, value: Any) -> bool:
     """Whether this is the history's declared initial value."""
-    initial = history.hints.get("initial")
+    initial = history.metadata.initial
     return initial is not None and same(initial, value)
 
 

@@ -148,17 +148,17 @@ def _run_near_linear(history: History, table: TransitionTable, limits: Limits) -
     specification = table.specification
     applies = specification.name in dispatch.DATATYPES
     applies &= type(specification) is SPECIFICATIONS.get(specification.name)
-    if not applies or not _matches_hints(history, specification):
+    if not applies or not _matches_metadata(history, specification):
         return {}
     results = dispatch.check_keys(history, specification.name, seconds=limits.seconds, reasons=False)
     code = history.values.code
     return {code(result.key): result for result in results if result.verdict is not None}
 
 
-def _matches_hints(history: History, specification: Specification) -> bool:
-    """Whether the specification agrees with what the near-linear algorithms read from the hints."""
+def _matches_metadata(history: History, specification: Specification) -> bool:
+    """Whether the specification agrees with what the near-linear algorithms read from the metadata."""
     if isinstance(specification, PriorityQueue):
-        return specification.largest_first is (history.hints.get("order") != "min")
+        return specification.largest_first is not history.metadata.least_first
     return not isinstance(specification, KeyValue) or dispatch.is_empty_string_absent(history)
 
 

@@ -58,7 +58,7 @@ def convert_to_operations(history: History) -> History:
 
 def find_obstacle(history: History) -> str:
     """Return why the transactions cannot be replayed serially; empty if they can."""
-    micro, initial = history.micro, history.hints.get("initial")
+    micro, initial = history.micro, history.metadata.initial
     if micro is None:
         return "it has no transactions"
     scanned = (history.values.value(int(code)) for code in np.unique(micro.key[micro.kind == SCAN]))
@@ -75,7 +75,7 @@ class _StepNormaliser:
     def __init__(self, history: History, micro: MicroOperations) -> None:
         self._micro = micro
         self._value = history.values.value
-        self._empty = empty_value(history.hints.get("initial"))
+        self._empty = empty_value(history.metadata.initial)
         self._sets = set(micro.key[micro.kind == ADD].tolist())
         changes = np.isin(micro.kind, (APPEND, ADD, INCREMENT))
         self._accumulating_keys = set(micro.key[changes].tolist())

@@ -113,7 +113,7 @@ def _check_levels(sample: History, levels: Sequence[str]) -> None:
 def _find_obstacle(state: Interpretation, specification: Specification) -> tuple[str, str] | None:
     """Return why partitioning could change the verdict, and the remedy; None if it cannot."""
     sample, normalised = state.recorded, state.history
-    name, initial = "" if is_own(specification) else specification.name, normalised.hints.get("initial")
+    name, initial = "" if is_own(specification) else specification.name, normalised.metadata.initial
     if not sample.ordered_in_time:
         return "it does not record real time, without which keys are not independent", IN_MEMORY_ADVICE
     if not specification.keyed or name in _NOT_LOCAL:

@@ -65,7 +65,7 @@ def check(history: History, datatype: str, levels: Sequence[str]) -> list[LevelR
             seconds=perf_counter() - start,
             account=history.account,
         )
-        is_partial = history.hints.get("partial")
+        is_partial = history.metadata.is_partial
         results.append(undecided_if_violated(result, MISSING_PARTS_REASON) if is_partial else result)
     return results
 

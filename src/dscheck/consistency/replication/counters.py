@@ -101,7 +101,7 @@ def _add_up(history: History, updates: Sequence[int], read: int) -> _Totals:
             )
         return integer
 
-    acknowledged, optional = require_integer(history.hints.get("initial") or 0, -1), []
+    acknowledged, optional = require_integer(history.metadata.initial or 0, -1), []
     for row in updates:
         argument = history.values.value(int(history.argument[row]))
         amount = require_integer(1 if argument is None else argument, row)

@@ -39,7 +39,7 @@ class GrowOnlySet:
         self.reads = [row for row in rows if is_read[row] and history.outcome[row] == OK]
         self.last_reads = self.final_reads if list_marked(history, rows) else self.reads[-1:]
         """The reads that show whether an element was lost."""
-        self._initial = {history.values.code(element) for element in history.hints.get("initial") or ()}
+        self._initial = {history.values.code(element) for element in history.metadata.initial or ()}
         self._adds = [row for row in rows if not is_read[row]]
         self._first_adds = {int(history.argument[row]): row for row in reversed(self._adds)}
         self._first_possible_adds = {

@@ -121,7 +121,7 @@ def extract_accesses(history: History) -> SessionAccesses:
     row, micro_position, write, key, value, flags = (
         column[order] for column in (row, micro_position, write, key, value, flags)
     )
-    initial = history.values.code(history.hints.get("initial"))
+    initial = history.values.code(history.metadata.initial)
     has_lists = _has_appends(history) or _has_only_empty_lists(history, write, value, initial)
     lists = np.full(len(row), -1, np.int64)
     if has_lists:

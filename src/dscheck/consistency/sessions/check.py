@@ -284,7 +284,7 @@ def _apply_thin_air_reads(
     worlds: PossibleWorlds, explainer: AccessExplainer, checker: _Checker, verdict: Verdict, reason: str
 ) -> tuple[Verdict, str, tuple[Anomaly, ...]]:
     """Apply reads of unwritten values: a level that forbids them is violated, any other undecided."""
-    is_partial = bool(worlds.accesses.history.hints.get("partial"))
+    is_partial = worlds.accesses.history.metadata.is_partial
     if is_partial or not checker.forbids_thin_air:
         return Verdict.UNDECIDED, reason or "some reads returned values that were never written", ()
     read = int(worlds.thin_air[0])

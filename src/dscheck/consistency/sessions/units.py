@@ -15,7 +15,7 @@ from dscheck.histories.history import NEVER, History
 
 def undecided_if_unit_suspect(history: History, result: LevelResult) -> LevelResult:
     """Make a result undecided if the whole history fits within its bound and the time unit is suspect."""
-    bound, unit = parameters.parse(result.level).time, history.hints.get("looks_like")
+    bound, unit = parameters.parse(result.level).time, history.metadata.suspected_time_unit
     if result.verdict is not Verdict.HOLDS or bound is None or unit in (None, "ns"):
         return result
     assert history.invoke_time is not None

@@ -21,7 +21,7 @@ def add_advice(state: Interpretation, results: list[LevelResult]) -> list[LevelR
     """Add the advice to each witness that observes a value from before the history."""
     history, decisions = state.history, state.decisions
     rows = {row for result in results for one in result.anomalies for row in one.witness.operations}
-    is_default = not decisions.is_initial_unknown and history.hints.get("initial") is None
+    is_default = not decisions.is_initial_unknown and history.metadata.initial is None
     if not (
         rows and is_default and supports_unknown_initial(history, decisions.specification, decisions.datatype)
     ):

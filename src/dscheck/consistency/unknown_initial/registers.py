@@ -97,15 +97,13 @@ class Registers:
             kind = np.where((micro.kind == DELETE) & (value != NIL), np.uint8(WRITE), micro.kind)
             micro = replace(micro, kind=kind, value=value)
         result = rename(history.key, _get_results(history), history.calls(*READS))
-        hints = {**history.hints, "initial": UNSEEN}
         return replace(
-            history,
+            history.with_initial(UNSEEN),
             functions=functions,
             function=function,
             argument=argument,
             result=result,
             micro=micro,
-            hints=hints,
         )
 
 

@@ -204,7 +204,7 @@ class LinkExplainer:
         history = self._facts.history
         row = self.get_row(number)
         if row < 0 or history.micro is None:
-            return format_value(history.hints.get("initial"))
+            return format_value(history.metadata.initial)
         begin, end = (int(index) for index in history.micro.offsets[row : row + 2])
         for index in range(end - 1, begin - 1, -1):
             if history.micro.kind[index] >= WRITE and history.micro.key[index] == self._facts.keys[key]:

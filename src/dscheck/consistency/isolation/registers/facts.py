@@ -96,9 +96,9 @@ def extract_facts(
         history.invoked,
         history.returned,
         (micro.offsets, micro.kind, micro.key, micro.value, positions),
-        initial=history.values.code(history.hints.get("initial")),
+        initial=history.values.code(history.metadata.initial),
         timed=history.ordered_in_time,
-        partial=bool(history.hints.get("partial")),
+        partial=history.metadata.is_partial,
     )
     facts = registers.facts
     counts = dict(registers.counts)
@@ -171,7 +171,7 @@ def _suggest_initial_value(history: History, value: object) -> tuple[str, ...]:
     micro = history.micro
     assert micro is not None
     is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
-    if history.hints.get("initial") is not None or (micro.value[is_read] == NIL).any():
+    if history.metadata.initial is not None or (micro.value[is_read] == NIL).any():
         return ()
     option = format_option("model", f"rw-register:initial={value!r}")
     return (f"if {format_value(value)} is the initial value, pass {option}",)

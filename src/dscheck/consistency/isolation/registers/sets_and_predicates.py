@@ -139,8 +139,7 @@ def _reduce_sets(history: History) -> ReducedHistory:
                 f"{history.name}: too many reads of sets with up to {len(names):,} elements. "
                 "Record a shorter history, or use smaller sets."
             )
-    hints = {name: value for name, value in history.hints.items() if name != "initial"}
-    reduced = replace(_replace_micro_operations(history, offsets, micro_operations), hints=hints)
+    reduced = _replace_micro_operations(history, offsets, micro_operations).with_initial(None)
     findings = []
     if lacking:
         row, key, element = lacking[0]
@@ -191,7 +190,7 @@ def _reduce_scans(history: History) -> ReducedHistory:
         for _, kind, key, value in _iter_micro_operations(history, row, _SCAN_KINDS):
             if kind == WRITE:
                 versions.setdefault(key, set()).add(value)
-    match_all, initial = history.values.code(ALL), history.values.code(history.hints.get("initial"))
+    match_all, initial = history.values.code(ALL), history.values.code(history.metadata.initial)
     columns: list[_MicroOperation] = []
     offsets, unmatched = [0], []
     predicates: list[tuple[int, int]] = []

@@ -65,7 +65,7 @@ def check_keys(
 ) -> list[KeyResult]:
     """Check each key in O(n log n) time for n operations; return the results in order of first appearance.
 
-    `history.hints["initial"]` is a register's initial value, or a collection's initial elements.
+    `history.metadata.initial` is a register's initial value, or a collection's initial elements.
 
     Args:
         rows: the operations to check (int64, in any order); all by default.
@@ -86,11 +86,11 @@ def check_keys(
         return check_each_key(history, rows, _PYTHON_CHECKS[datatype])
     rules = _RULES[datatype]
     if least_first is None:
-        least_first = history.hints.get("order") == "min"
+        least_first = history.metadata.least_first
     if datatype == "priority-queue" and least_first:
         rules = collections.LEAST_FIRST
     recorded_rows = len(history)
-    if rules.engine_name != "register" and history.hints.get("initial"):
+    if rules.engine_name != "register" and history.metadata.initial:
         history = add_initial_puts(history, next(name for name, role in rules.roles.items() if role == PUTS))
         rows = None if rows is None else np.concatenate([rows, np.arange(recorded_rows, len(history))])
     true_code, false_code = _find_boolean_codes(history) if rules.has_boolean_results else (NEVER, NEVER)
@@ -107,7 +107,7 @@ def check_keys(
         ),
         _assign_roles(history, rules),
         rows=None if rows is None else np.ascontiguousarray(rows, np.int64),
-        initial=history.values.code(history.hints.get("initial")),
+        initial=history.values.code(history.metadata.initial),
         true_code=true_code,
         false_code=false_code,
         items=np.array(history.values.items, np.int64),
@@ -136,7 +136,7 @@ def is_empty_string_absent(history: History) -> bool:
         return True
     if "cas" in history.functions:  # it may store "" too
         return False
-    return history.hints.get("initial") is None and not (~is_get & (history.argument == empty)).any()
+    return history.metadata.initial is None and not (~is_get & (history.argument == empty)).any()
 
 
 def _decode_result(

@@ -40,7 +40,7 @@ def _find_decrease(history: History, rows: Codes, ranks: Mapping[int, int]) -> _
     """
     order_key = 2 * np.array([ranks[code] for code in history.result[rows].tolist()], np.int64)
     order_key += history.calls("read")[rows]
-    if (start := history.hints.get("initial")) is not None:
+    if (start := history.metadata.initial) is not None:
         early = rows[order_key <= 2 * ranks[history.values.code(start)]]
         if len(early):
             row = int(early[0])
@@ -69,7 +69,7 @@ def _find_decrease(history: History, rows: Codes, ranks: Mapping[int, int]) -> _
 
 def _rank_results(history: History, rows: Codes) -> dict[int, int] | None:
     """Map the code of each result to its numeric rank; None if some result is not a number."""
-    start = history.hints.get("initial")
+    start = history.metadata.initial
     codes = np.unique([*history.result[rows], *(() if start is None else [history.values.code(start)])])
     if not len(codes) or codes[-1] < COMPOUND:
         return {code: place for place, code in enumerate(codes.tolist())}

@@ -140,7 +140,7 @@ def _apply_impossible_reads(
 ) -> tuple[Verdict, str, tuple[Anomaly, ...]]:
     """Account for impossible reads: they violate levels that forbid them, and leave the others undecided."""
     read = sets.impossible_reads[0]
-    if sets.changes.history.hints.get("partial") or level.name not in _FORBIDDING_THIN_AIR:
+    if sets.changes.history.metadata.is_partial or level.name not in _FORBIDDING_THIN_AIR:
         return Verdict.UNDECIDED, reason or "some reads match no possible state of the set", ()
     sentence = (
         f"{sets.formatter.format_process(read.row)} {sets.formatter.format_read(read)} "

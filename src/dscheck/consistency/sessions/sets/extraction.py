@@ -52,7 +52,7 @@ def extract_changes(history: History) -> SetChanges:
         acknowledged=pack_bits(np.flatnonzero(history.outcome[rows] == OK), count),
         elements=elements,
         removals=removals,
-        initial=frozenset(map(history.values.code, history.hints.get("initial") or ())),
+        initial=frozenset(map(history.values.code, history.metadata.initial or ())),
         bit_count=count,
     )
 
