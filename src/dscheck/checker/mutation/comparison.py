@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Hashable, Sequence
-from dataclasses import dataclass
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from itertools import compress
+from typing import Final
 
+from dscheck.checker.mutation.lost_states import Cell, StateKey, describe_value, distinguish
 from dscheck.checker.notation.properties import evaluate_property
 from dscheck.checker.notation.values import key
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.fifo import Queue
 from dscheck.checker.rules.monitors.monitor import MonitorState
+from dscheck.checker.rules.quotient import Quotient
 from dscheck.checker.rules.tracked_run import observe_state
 from dscheck.checker.search.result import Result
-from dscheck.checker.traces.from_engine import build_trace, count_messages, format_variables
+from dscheck.checker.traces.from_engine import build_trace, count_messages, diff_variables, format_variables
 from dscheck.checker.traces.trace import Trace
 
 _Step = tuple[int, list[int], int]
 """(tree, picks, index of the target)."""
-_Key = tuple[int, ...]
-"""A state as the sorted numbers of its (place, value) pairs, without default values."""
+_MAX_LISTED_STATES: Final = 100_000
+"""In a larger mutant that has a new run to show, no lost state is looked for: that needs all its states."""
 
 
 @dataclass(frozen=True)
@@ -34,6 +38,10 @@ class Difference:
     """A shortest run that only the mutant has."""
     contrast: str = ""
     """How the last step of that run differs from the original's."""
+    lost_trace: Trace | None = None
+    """A shortest run to a state that the mutant lacks or, without one, a shortest run that it lacks."""
+    lost_state: tuple[str, ...] = ()
+    """Statements about that state that are not all true in any state of the mutant."""
 
 
 class Graph:
@@ -45,9 +53,12 @@ class Graph:
         self._system, self._search = result.graph.system, result.graph.search
         self._slots = self._system.encoding.slots.all()
         self._numbers: dict[Hashable, int] = {} if original is None else original._numbers
+        self._named_cells: list[Cell] = [] if original is None else original._named_cells
+        """The cell of each of the `_numbers`."""
+        self._quotient = Quotient(self._system) if self._system.model.declared(VIEW) else None
         self._cells: dict[tuple[int, int], int] = {}
-        self._keys: dict[int, _Key] = {}
-        self._successors: dict[int, dict[_Key, _Step] | None] = {}
+        self._keys: dict[int, StateKey] = {}
+        self._successors: dict[int, dict[StateKey, _Step] | None] = {}
         self._monitors = {
             self._system.encoding.slots[monitored.place].number: position
             for position, monitored in enumerate(self._system.encoding.monitored)
@@ -61,30 +72,75 @@ class Graph:
         The mutation must still be applied. States at the depth limit or beyond a @bound have no transitions.
         """
         other = Graph(mutant, self)
-        queue = deque((index, index, 0) for index in range(len(self._system.initial)))
+        queue = deque((index, index, 0) for index in self._list_starts())
         seen = {index for index, _, _ in queue}
-        trace, contrast, fewer = None, "", False
-        while queue and not (trace and fewer):
+        trace, contrast, missing = None, "", None
+        while queue and not (trace and missing):
             here, there, depth = queue.popleft()
-            if here not in self._successors:
-                self._successors[here] = self._list_successors(here) if self._is_within_bound(here) else None
-            mine = self._successors[here]
+            mine = self._expand(here)
             if mine is None or depth == self._result.request.depth:
                 continue
-            theirs = other._list_successors(there)
+            theirs = other._expand(there) or {}
             if mine.keys() != theirs.keys():
-                fewer |= not mine.keys() <= theirs.keys()
+                if missing is None:
+                    missing = next(((here, mine[target]) for target in mine if target not in theirs), None)
                 new = [step for target, step in theirs.items() if target not in mine]
                 if new and trace is None:
-                    trace, contrast = other._build_trace(there, new[0]), self._contrast(here, other, new[0])
+                    trace, contrast = (
+                        other._build_trace(there, new[0]),
+                        self._contrast(here, other, there, new[0]),
+                    )
             for target, (_, _, index) in theirs.items():
                 if target in mine and mine[target][2] not in seen:
                     seen.add(mine[target][2])
                     queue.append((mine[target][2], index, depth + 1))
-        return Difference(trace is not None, fewer, trace, contrast)
+        difference = Difference(trace is not None, missing is not None, trace, contrast)
+        if missing is None or "depth" in (self._result.stop, mutant.stop):
+            return difference
+        if trace is not None and mutant.states > _MAX_LISTED_STATES:
+            return difference
+        kept = {state for state, _ in other._iter_states()}
+        lacking = ((state, index) for state, index in self._iter_states() if state not in kept)
+        lost = next(((state, index) for state, index in lacking if self._is_within_bound(index)), None)
+        if lost is None:
+            return difference if trace else replace(difference, lost_trace=self._build_trace(*missing))
+        statements = distinguish(lost[0], kept, self._named_cells) or self._describe_changes(lost[1])
+        run = build_trace(self._system, self._search.path(lost[1]))
+        return replace(difference, lost_trace=run, lost_state=statements)
 
-    def _list_successors(self, index: int) -> dict[_Key, _Step]:
-        successors: dict[_Key, _Step] = {}
+    def _list_starts(self) -> list[int]:
+        """Return the initial states, except those that a @view merges with an earlier one."""
+        starts: dict[Hashable, int] = {}
+        for index, state in enumerate(self._system.initial):
+            starts.setdefault(index if self._quotient is None else self._quotient.view_of(state), index)
+        return list(starts.values())
+
+    def _iter_states(self) -> Iterator[tuple[StateKey, int]]:
+        """Yield the key and the index of every state, nearest first."""
+        queue = deque(self._list_starts())
+        seen = set(queue)
+        yield from [(self._name_state(index, (-1, [], index)), index) for index in queue]
+        while queue:
+            for state, (_, _, index) in (self._expand(queue.popleft()) or {}).items():
+                if index not in seen:
+                    seen.add(index)
+                    queue.append(index)
+                    yield state, index
+
+    def _expand(self, index: int) -> dict[StateKey, _Step] | None:
+        """Return a step to each successor; None beyond a @bound."""
+        if index not in self._successors:
+            self._successors[index] = self._list_successors(index) if self._is_within_bound(index) else None
+        return self._successors[index]
+
+    def _describe_changes(self, index: int) -> tuple[str, ...]:
+        """Describe a state that only a monitor or a view distinguishes, by its differences from the start."""
+        changes = diff_variables(self._system, self._search.path(index)[0][2], self._search.state(index))
+        hidden = ["with the operations of this run"] if self._monitors else []
+        return (*(f"{change.variable} is {change.after}" for change in changes), *hidden)
+
+    def _list_successors(self, index: int) -> dict[StateKey, _Step]:
+        successors: dict[StateKey, _Step] = {}
         for step in self._search.successors(index):
             tree, _, target = step
             if target != index and not self._system.instances[tree].repeats_steps:
@@ -93,23 +149,37 @@ class Graph:
                 successors.setdefault(self._keys[target], step)
         return successors
 
-    def _name_state(self, source: int, step: _Step) -> _Key:
+    def _name_state(self, source: int, step: _Step) -> StateKey:
         state = self._search.state(step[2])
-        cells = list(compress(enumerate(state), state))
+        cells: Sequence[tuple[int, int]] = list(compress(enumerate(state), state))
+        numbers = []
+        if self._quotient is not None:
+            variables, cells, messages = self._quotient.view_of(state)
+            numbers.append(self._number_cell(Cell(VIEW, "", ""), (variables, messages)))
         for cell in cells:
             if cell not in self._cells:
-                slot = self._slots[cell[0]]
-                value = slot.values[cell[1]]
-                if cell[0] in self._monitors:
-                    identity: Hashable = self._monitors[cell[0]], self._translate(cell, source, step).number
-                else:
-                    place = slot.place
-                    content = (
-                        tuple(value) if isinstance(value, Queue) else value
-                    )  # each search has its queues
-                    identity = place.owner, place.name, place.within, key(place.key), key(content)
-                self._cells[cell] = self._numbers.setdefault(identity, len(self._numbers))
-        return tuple(sorted(map(self._cells.__getitem__, cells)))
+                self._cells[cell] = self._name_cell(cell, source, step)
+        return tuple(sorted([*numbers, *map(self._cells.__getitem__, cells)]))
+
+    def _name_cell(self, cell: tuple[int, int], source: int, step: _Step) -> int:
+        """Return the number that both graphs have for a (slot, value number) pair."""
+        if cell[0] in self._monitors:
+            monitor = Cell(self._monitors[cell[0]], "", "")
+            return self._number_cell(monitor, self._translate(cell, source, step).number)
+        slot = self._slots[cell[0]]
+        place, value = slot.place, slot.values[cell[1]]
+        is_network = self._system.encoding.network.has(place)
+        texts = (describe_value(place, shown, is_network=is_network) for shown in (value, slot.values[0]))
+        content = tuple(value) if isinstance(value, Queue) else value  # each search has its queues
+        return self._number_cell(
+            Cell((place.owner, place.name, place.within, key(place.key)), *texts), key(content)
+        )
+
+    def _number_cell(self, cell: Cell, content: Hashable) -> int:
+        number = self._numbers.setdefault((cell.part, content), len(self._numbers))
+        if number == len(self._named_cells):
+            self._named_cells.append(cell)
+        return number
 
     def _translate(self, cell: tuple[int, int], source: int, step: _Step) -> MonitorState:
         """Return the state of the original's monitor after a step; each monitor has its own numbering."""
@@ -135,14 +205,14 @@ class Graph:
                 for args in model.instances_of(declared)
             )
 
-    def _contrast(self, source: int, other: Graph, step: _Step) -> str:
+    def _contrast(self, source: int, other: Graph, there: int, step: _Step) -> str:
         """Compare the result of a mutant's step with the nearest result of the same step in the original."""
-        label, state = other._system.instances[step[0]].label(), other._search.state(step[2])
+        label, state = other._system.instances[step[0]].label(), other._find_successor(there, step)
         values, messages = format_variables(other._system, state), count_messages(other._system, state)
         differences = []
-        for tree, _, target in self._search.successors(source):
+        for tree, picks, target in self._search.successors(source):
             if self._system.instances[tree].label() == label:
-                own = self._search.state(target)
+                own = self._find_successor(source, (tree, picks, target))
                 own_values, own_messages = (
                     format_variables(self._system, own),
                     count_messages(self._system, own),
@@ -162,6 +232,11 @@ class Graph:
         return f"then {'; '.join(nearest)}"
 
     def _build_trace(self, source: int, step: _Step) -> Trace:
-        tree, picks, target = step
-        path: Sequence[tuple[int, list[int], list[int]]] = self._search.path(source)
-        return build_trace(self._system, [*path, (tree, picks, self._search.state(target))])
+        last = step[0], step[1], self._find_successor(source, step)
+        return build_trace(self._system, [*self._search.path(source), last])
+
+    def _find_successor(self, source: int, step: _Step) -> list[int]:
+        """Return the state after a step. Under a @view, the step's target only represents it."""
+        if self._quotient is None:
+            return self._search.state(step[2])
+        return self._system.apply_step(step[0], self._search.state(source), step[1])[0]

@@ -56,6 +56,10 @@ class Mutant:
     """A shortest run that only the mutant has, if no property fails."""
     contrast: str = ""
     """How the last step of `trace` differs from the original's."""
+    lost_trace: Trace | None = None
+    """A shortest run of the original to a state that the mutant lacks; without one, a run that it lacks."""
+    lost_state: tuple[str, ...] = ()
+    """Statements about that state, such as "s1.term is 2", that no state of the mutant satisfies together."""
 
     @property
     def is_accepted(self) -> bool:
@@ -65,5 +69,11 @@ class Mutant:
     def to_json(self) -> dict[str, Any]:
         """Return the mutant as JSON-compatible data."""
         own = {field.name: getattr(self, field.name) for field in fields(self)[1:]}
-        trace = None if self.trace is None else self.trace.to_json()
-        return {**asdict(self.mutation), **own, "accepted": self.is_accepted, "trace": trace}
+        return {
+            **asdict(self.mutation),
+            **own,
+            "accepted": self.is_accepted,
+            "trace": None if self.trace is None else self.trace.to_json(),
+            "lost_trace": None if self.lost_trace is None else self.lost_trace.to_json(),
+            "lost_state": list(self.lost_state),
+        }

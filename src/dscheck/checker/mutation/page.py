@@ -8,13 +8,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.mutation.outcome import OPEN, Mutant
-from dscheck.checker.mutation.terminal import explain, list_facts
+from dscheck.checker.mutation.terminal import describe_runs, explain, list_facts
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.html.document import document
+from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck.checker.mutation.report import MutationReport
+    from dscheck.checker.traces.trace import Trace
 
 _HEADER_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.UNDECIDED: "unknown"}
 _SEVERITY: Final = ("survived", "undecided", "accepted", "unchanged", "loops", "raises", "caught")
@@ -51,15 +53,31 @@ def _status(mutant: Mutant) -> str:
 
 
 def _render_index(report: MutationReport) -> Iterator[str]:
-    if not (mutants := [*report.survivors, *report.undecided]):
+    if not (mutants := report.ranking):
         return
     yield '<section><h2>Not caught</h2><div class="wide"><table>'
     for mutant in mutants:
         file, line = mutant.mutation.file, mutant.mutation.line
         link = f'<a href="#f{list(report.sources).index(file)}-{line}">{escape(Path(file).name)}:{line}</a>'
         change, explanation = _mark_code(mutant.mutation.description), _mark_code(explain(mutant))
-        yield f"<tr><td>{link}<td>{change}<td>{explanation}</tr>"
+        yield f"<tr><td>{link}<td>{change}<td>{explanation}{_render_runs(mutant)}</tr>"
     yield "</table></div></section>"
+
+
+def _render_runs(mutant: Mutant) -> str:
+    rows = (
+        (title, escape(escape_unprintable(" ".join(phrases)))) for title, phrases in describe_runs(mutant)
+    )
+    items = "".join(f"<dt>{title.removesuffix(':')}<dd>{text}" for title, text in rows)
+    return f'<dl class="runs">{items}</dl>' if items else ""
+
+
+def _render_trace(title: str, trace: Trace | None, ending: str) -> str:
+    if trace is None:
+        return ""
+    lines = [*(line.text for line in format_trace(trace)), "", escape_unprintable(ending)]
+    text = escape("\n".join(lines).rstrip())
+    return f"<details><summary>{title}</summary><pre>{text}</pre></details>"
 
 
 def _render_file(number: int, file: str, text: str, mutants: Sequence[Mutant]) -> Iterator[str]:
@@ -83,10 +101,12 @@ def _render_file(number: int, file: str, text: str, mutants: Sequence[Mutant]) -
 
 def _render_mutant(mutant: Mutant) -> str:
     explanation = mutant.mutation.reason if mutant.is_accepted else mutant.explanation
-    run = ""
-    if mutant.trace is not None:
-        steps = escape("\n".join(line.text for line in format_trace(mutant.trace)) + f"\n\n{mutant.contrast}")
-        run = f"<details><summary>a shortest new run</summary><pre>{steps}</pre></details>"
+    run = _render_trace("a shortest new run", mutant.trace, mutant.contrast)
+    if mutant.lost_state:
+        ending = f"the mutant has no state in which {', '.join(mutant.lost_state)}"
+        run += _render_trace("a shortest run to a lost state", mutant.lost_trace, ending)
+    else:
+        run += _render_trace("a shortest lost run", mutant.lost_trace, "")
     return (
         f'<li class="{_status(mutant)}"><b>{_status(mutant)}</b> {_mark_code(mutant.mutation.description)}'
         f'<div class="note">{_mark_code(explanation)}</div>{run}</li>'

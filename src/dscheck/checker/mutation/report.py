@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
+from math import inf
 from typing import Any, get_args
 
 from dscheck.checker.mutation import terminal
@@ -49,6 +50,21 @@ class MutationReport(Outcome):
     def undecided(self) -> tuple[Mutant, ...]:
         """The mutants whose search was cut, and that no comment accepts."""
         return tuple(one for one in self.mutants if one.status == "undecided" and not one.is_accepted)
+
+    @property
+    def ranking(self) -> tuple[Mutant, ...]:
+        """The survivors, the most telling first, and then the undecided mutants.
+
+        A new run may be a bug that no property notices, and the shortest are the easiest to judge. Next come
+        the survivors that only lose runs, those with the fewest states first.
+        """
+
+        def rank(mutant: Mutant) -> tuple[int, float]:
+            if mutant.more:
+                return 0, inf if mutant.trace is None else len(mutant.trace.steps)
+            return (1, mutant.states or 0) if mutant.fewer else (2, 0)
+
+        return (*sorted(self.survivors, key=rank), *self.undecided)
 
     @property
     def counts(self) -> dict[str, int]:
@@ -120,5 +136,6 @@ class MutationReport(Outcome):
             "idle_properties": None if self.idle_properties is None else list(self.idle_properties),
             "stale_comments": [{"file": file, "line": line} for file, line in self.stale_comments],
             "mutants": [mutant.to_json() for mutant in self.mutants],
+            "ranking": [self.mutants.index(mutant) for mutant in self.ranking],
             "seconds": round(self.seconds, 3),
         }

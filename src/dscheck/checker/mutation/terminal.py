@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.mutation.source import MARKER
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.formatting import format_duration, plural
-from dscheck.common.text import Line
+from dscheck.common.text import Line, escape_unprintable, wrap_words
 
 if TYPE_CHECKING:
     from dscheck.checker.mutation.outcome import Mutant
     from dscheck.checker.mutation.report import MutationReport
+    from dscheck.checker.traces.trace import Trace
 
 _WORDS: Final = {
     "caught": ("caught", "caught"),
@@ -25,8 +26,8 @@ _WORDS: Final = {
     "survived": ("survives", "survive"),
 }
 """The singular and plural words for each count."""
-_MAX_COLUMN: Final = 48
-"""After a longer description, the explanation starts a new line."""
+_WIDTH: Final = 80
+_INDENT: Final = " " * 4
 
 
 def format_headline(report: MutationReport) -> str:
@@ -45,17 +46,20 @@ def format_headline(report: MutationReport) -> str:
 
 
 def format_report(report: MutationReport, verbose: bool) -> Iterator[Line]:
-    yield Line("good" if report else "bad", report.sentence())
     if not report.original:
+        yield Line("bad", report.sentence())
         yield from list(report.original.lines())[1:]
         return
-    listed = [*report.survivors, *report.undecided]
-    yield from _format_mutants(
-        [*listed, *(m for m in report.mutants if verbose and m not in listed)], verbose
-    )
+    yield from _format_row("good" if report else "bad", "", [report.sentence()])
+    ranking = report.ranking
+    for mutant in [*ranking, *(other for other in report.mutants if verbose and other not in ranking)]:
+        yield Line("plain", "")
+        yield from _format_mutant(mutant, verbose)
     yield Line("plain", "")
     for title, text in list_facts(report):
-        yield Line("warning" if title in ("warning", "doubt") else "note", f"  {title:<9} {text}")
+        yield from _format_row(
+            "warning" if title in ("warning", "doubt") else "note", f"  {title:<9} ", [text]
+        )
 
 
 def format_warnings(report: MutationReport) -> Iterator[str]:
@@ -81,7 +85,7 @@ def list_facts(report: MutationReport) -> Iterator[tuple[str, str]]:
     yield from report.account.doubt_rows()
     yield "cost", f"{format_duration(report.seconds)}, at most {report.max_states:,} states for each mutant"
     if report.survivors or report.undecided:
-        yield "next", f"add a property, raise the size, or accept a line's mutants with `{MARKER} REASON`"
+        yield "next", f"add a property, raise the size, or accept with `{MARKER} REASON`"
 
 
 def explain(mutant: Mutant) -> str:
@@ -92,24 +96,57 @@ def explain(mutant: Mutant) -> str:
     return prefix.get(mutant.status, f"{mutant.status}: ") + mutant.explanation
 
 
-def _format_mutants(mutants: Sequence[Mutant], verbose: bool) -> Iterator[Line]:
-    places = [f"{Path(mutant.mutation.file).name}:{mutant.mutation.line}" for mutant in mutants]
-    place_width = max(map(len, places), default=0)
-    lengths = [len(mutant.mutation.description) for mutant in mutants]
-    width = max((length for length in lengths if length <= _MAX_COLUMN), default=0)
-    indent = " " * (place_width + 6)
-    for place, mutant in zip(places, mutants, strict=True):
-        is_open = mutant.status == "survived" and not mutant.is_accepted
-        role = "plain" if is_open else "note"
-        start = f"  {place:<{place_width}}  {mutant.mutation.description:<{width}}"
-        if len(mutant.mutation.description) > width:
-            yield Line(role, start)
-            yield Line(role, f"{indent}{explain(mutant)}")
+def describe_runs(mutant: Mutant) -> Iterator[tuple[str, list[str]]]:
+    """Yield a mutant's new run and its loss, each as a title and the phrases of one row."""
+    if mutant.trace is not None:
+        yield "new run:", _list_steps(mutant.trace)
+    if mutant.contrast:
+        yield "", [mutant.contrast]
+    if mutant.lost_state:
+        yield "lost state:", _punctuate(mutant.lost_state, ",")
+    if mutant.lost_trace is not None:
+        yield "reached by:" if mutant.lost_state else "lost run:", _list_steps(mutant.lost_trace)
+
+
+def _list_steps(trace: Trace) -> list[str]:
+    """Return what set-up chose, if anything, and the steps with their choices."""
+    chosen = [f"{name} = {trace.start[name]}" for name in trace.free]
+    chosen += [f"{message} in flight" for message in trace.in_flight]
+    start = [f"start with {', '.join(chosen)}"] if chosen else []
+    steps = (
+        f"{step.label} choosing {', '.join(step.chosen)}" if step.chosen else step.label
+        for step in trace.steps
+    )
+    return _punctuate([*start, *steps], ";")
+
+
+def _punctuate(phrases: Sequence[str], mark: str) -> list[str]:
+    return [*(phrase + mark for phrase in phrases[:-1]), *phrases[-1:]]
+
+
+def _format_mutant(mutant: Mutant, verbose: bool) -> Iterator[Line]:
+    role = "plain" if mutant.status == "survived" and not mutant.is_accepted else "note"
+    place = f"{Path(mutant.mutation.file).name}:{mutant.mutation.line}"
+    yield from _format_row(role, f"  {place}  ", [mutant.mutation.description])
+    yield from _format_row(role, _INDENT, [explain(mutant)])
+    traces = {"new run:": mutant.trace, "reached by:": mutant.lost_trace, "lost run:": mutant.lost_trace}
+    for title, phrases in describe_runs(mutant):
+        if verbose and (trace := traces.get(title)) is not None:
+            yield Line("note", f"{_INDENT}{title}")
+            for line in format_trace(trace):
+                text = line.text.lstrip()
+                yield from _format_row(line.role, _INDENT + line.text.removesuffix(text), [text])
         else:
-            yield Line(role, f"{start}  {explain(mutant)}")
-        if mutant.trace is not None and verbose:
-            yield from (Line(line.role, f"{indent}{line.text}") for line in format_trace(mutant.trace))
-        elif mutant.trace is not None:
-            yield Line("note", f"{indent}new run: {'; '.join(step.label for step in mutant.trace.steps)}")
-        if mutant.contrast:
-            yield Line("note", f"{indent}{'' if verbose else ' ' * len('new run: ')}{mutant.contrast}")
+            yield from _format_row("note", f"{_INDENT}{title:<12}", phrases)
+
+
+def _format_row(role: str, start: str, phrases: Iterable[str]) -> Iterator[Line]:
+    """Yield the phrases after `start`, with a hanging indent. Lines break between phrases where possible."""
+    width, lines = max(_WIDTH - len(start), _WIDTH // 2), list[str]()
+    for phrase in map(escape_unprintable, phrases):
+        if lines and len(lines[-1]) + 1 + len(phrase) <= width:
+            lines[-1] += f" {phrase}"
+        else:
+            lines += wrap_words(phrase, width)
+    for number, text in enumerate(lines):
+        yield Line(role, (" " * len(start) if number else start) + text)

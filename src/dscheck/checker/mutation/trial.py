@@ -13,8 +13,9 @@ from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.counterexample import plain_counterexamples
-from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.checker.search.explore import explore
+from dscheck.checker.search.growth import find_outgrown
+from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.result import Result
 from dscheck.checker.search.symmetry import NotSymmetric
@@ -141,14 +142,17 @@ class Trial:
         return f"try --{names[0].replace('_', '-')} 1" if names else 'add `crashes: int = budget("crash", 1)`'
 
     def _explain_undecided(self, result: Result) -> str:
+        if result.stop not in ("states", "time", "memory"):
+            return result.sentence().partition("undecided: ")[2]
+        growing = result.growing
+        if not growing and result.graph is not None and self.original.graph is not None:
+            growing = find_outgrown(result.graph.system, self.original.graph.system)
+        advice = f"raise --{result.stop}"
+        if growing:
+            advice = f"{', '.join(growing[:2])} may be unbounded; limit that with an @always, or accept it"
         if result.stop == "states":
-            advice = (
-                f"{', '.join(result.growing[:2])} may be unbounded" if result.growing else "raise --states"
-            )
             return f"no property fails in the first {self.max_states:,} states: {advice}"
-        if result.stop in ("time", "memory"):
-            return f"no property fails within the {result.stop} limit: raise --{result.stop}"
-        return result.sentence().partition("undecided: ")[2]
+        return f"no property fails within the {result.stop} limit: {advice}"
 
     def _classify_by_count(self, build: _Build, result: Result) -> Mutant:
         """Classify a mutant without state graphs, where equal counts prove nothing."""
@@ -166,6 +170,7 @@ class Trial:
 
     def _classify_difference(self, build: _Build, result: Result, difference: Difference) -> Mutant:
         build = partial(build, trace=difference.trace, contrast=difference.contrast)
+        build = partial(build, lost_trace=difference.lost_trace, lost_state=difference.lost_state)
         is_same = not (difference.more or difference.fewer)
         if result.stop == "depth" or (is_same and self.original.stop == "depth"):
             runs = "the same runs" if is_same else "other runs, but no property fails"
@@ -188,4 +193,6 @@ def _explain_survivor(difference: Difference, extra: int) -> str:
         return f"other runs ({count if extra else 'as many states'}), no property fails: is one missing?"
     if difference.more:
         return f"{count if extra else 'more transitions'}, no property fails: is one missing?"
-    return f"{count if extra else 'fewer transitions'}, no goal is missed: add a @sometimes"
+    if extra:
+        return f"{count}, no goal is missed: add a @sometimes"
+    return "fewer transitions, but the same states: add a liveness property"

@@ -67,8 +67,8 @@ class Quotient:
     def is_within_bounds(self, state: State) -> bool:
         return all(self._system.run(tree, observe_state(state), ()).result for tree in self._bounds)
 
-    def view_of(self, state: State) -> Hashable:
-        """Return a key that is equal for the states with the same view."""
+    def view_of(self, state: State) -> tuple[Hashable, tuple[tuple[int, int], ...], Hashable]:
+        """Return the variables' views, the (slot, value) pairs that are kept, and the messages' views."""
         system = self._system
         self._classify_new_slots()
         run = ReadOnlyRun(system.encoding, observe_state(state), self.name)

@@ -52,6 +52,23 @@ def find_growing(system: System, search: Search, levels: Sequence[int]) -> tuple
     return ()
 
 
+def find_outgrown(system: System, original: System) -> tuple[str, ...]:
+    """Return the variables, or else the messages, that have grown well beyond their sizes in another search.
+
+    A list whose items vary fills the state limit long before it is large enough for `find_growing`.
+    """
+    for group in (_group_variables, _group_messages):
+        limits = {name: _measure_largest(original, places) for name, places in group(original).items()}
+        sizes = {name: _measure_largest(system, places) for name, places in group(system).items()}
+        if names := tuple(name for name, size in sizes.items() if size > limits.get(name, size) + 1):
+            return names
+    return ()
+
+
+def _measure_largest(system: System, places: Sequence[Place]) -> int:
+    return max(_measure_place(system, place, ())[2] for place in _sample(places))
+
+
 def _find_early_levels(levels: Sequence[int]) -> tuple[int, int]:
     """Return the last early level, within the first three quarters, and the number of states up to it."""
     counts = list(accumulate(levels))
