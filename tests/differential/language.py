@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import copy, deepcopy
 from typing import Any, Literal
 
 from differential.cells import MESSAGES, Cell, Digit, Ping, Pong
@@ -220,6 +221,12 @@ def has_friends_within(scope: Scope, node: NodeIndex, other_key: NodeIndex) -> b
 
 
 @construct(Truth)
+def has_quorum(scope: Scope, node: NodeIndex) -> bool:
+    """Looks a set variable up in a built-in set."""
+    return scope[node].marks in {frozenset((0, 1)), frozenset((1,))}
+
+
+@construct(Truth)
 def is_up(scope: Scope, node: NodeIndex) -> bool:
     return scope[node].up
 
@@ -429,6 +436,15 @@ def pick(scope: Scope, options: tuple[Number, ...]) -> None:
 @construct(Effect)
 def branch(scope: Scope, condition: Truth, then: Block, otherwise: Block) -> None:
     run(then if condition(scope) else otherwise, scope)
+
+
+@construct(Effect)
+def compare_with_copy(scope: Scope, node: NodeIndex, is_deep: Literal[False, True], body: Block) -> None:
+    """Copies a node, runs a block, and then reads the copy and stores it."""
+    old = deepcopy(scope[node]) if is_deep else copy(scope[node])
+    run(body, scope)
+    scope.model.turn = (old.kept + len(old.marks) + len(old.notes)) % 3
+    scope[node].friends.add(old)
 
 
 def run(block: Block, scope: Scope) -> None:

@@ -143,7 +143,6 @@ def test_nothing_lazy_escapes_from_before(look):
     "holds",
     [
         lambda m, b: before(lambda: b).term == b.term,
-        lambda m, b: before(lambda: deepcopy(b)).term == b.term,
         lambda m, b: before(lambda: m.all(Box))[0].term == b.term,
         lambda m, b: all(before(lambda: term) == term for term in [b.term]),  # noqa: B023
     ],
@@ -151,6 +150,11 @@ def test_nothing_lazy_escapes_from_before(look):
 def test_before_that_never_reads_is_refused(holds):
     with pytest.raises(ModelError, match=r"line \d+\) never reads a variable"):
         check_step_property(holds)
+
+
+def test_before_keeps_the_variables_of_a_copied_node():
+    result = check_step_property(lambda m, b: before(lambda: deepcopy(b)).term == b.term)
+    assert result.verdict is Verdict.VIOLATED
 
 
 def test_before_that_reads_conditionally_is_allowed():

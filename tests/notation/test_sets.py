@@ -214,7 +214,7 @@ def test_copies_are_independent() -> None:
         copies = copy.copy(S1.seen), copy.deepcopy(S1.seen)
         S1.seen.add(3)
         assert copies == ({1, 2}, {1, 2})
-        assert copy.deepcopy(S1) is S1
+        assert copy.deepcopy(S1) == S1
 
 
 def log_of(operation: Callable[[], object]) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from copy import deepcopy
+from types import SimpleNamespace
 from typing import Any
 
 from dscheck.checker.notation.marks import Declared
@@ -36,7 +37,7 @@ class Comparison(Inspection):
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
         with running(Inspection(self.before)):
-            return deepcopy(function())
+            return deepcopy(SimpleNamespace(result=function())).result  # so that nodes stay names
 
 
 def holds_of_step(before: State, after: State, declared: Declared, args: tuple[Any, ...]) -> bool:

@@ -73,7 +73,8 @@ def test_states_with_the_same_view_count_as_one() -> None:
     assert (result.levels, result.merged, result.counts) == ((1, 1), 1, {"behind": 1})
     assert "states with the same @view lag behave alike" in result.account.assumptions
     assert result.to_json()["covered"]["merged"] == 1
-    assert sorted(result.to_networkx().edges()) == [(0, 1), (1, 0)]
+    graph = result.to_networkx()
+    assert (list(graph), sorted(graph.edges())) == ([0, 1], [(0, 1), (1, 0)])
 
 
 def test_a_loop_that_only_the_view_closes_is_replayed_and_says_so() -> None:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from enum import Enum, Flag
 from functools import cache, cached_property
+from operator import is_
 from types import (
     BuiltinFunctionType,
     EllipsisType,
@@ -22,7 +23,7 @@ from typing import Any, Self
 
 
 class ComparedByIdentity:
-    """An object that equals only itself, and is never copied."""
+    """An object that equals only itself. A copy of a value that contains it does not copy it."""
 
     def __copy__(self) -> Self:
         return self
@@ -35,6 +36,21 @@ class Ranked(ComparedByIdentity):
     """An object, such as a node, that is ordered by its number instead of its name."""
 
     _rank: int
+
+
+class NodeCopy:
+    """The first base class of the copies of a node. They equal that node."""
+
+    _original: Ranked
+
+    def __init_subclass__(cls) -> None:
+        """Skip the checks of a node class, which the original class has passed."""
+
+    def __eq__(self, other: object) -> bool:
+        return self._original is (other._original if isinstance(other, NodeCopy) else other)
+
+    def __hash__(self) -> int:
+        return hash(self._original)
 
 
 _IDENTITY_CLASSES = (
@@ -143,6 +159,39 @@ def inspect_type(cls: Any) -> TypeInfo:
         dict_descriptor=dict_descriptor,
         caches=frozenset(name for base in bases for name in vars(base) if _is_cache(base, name)),
     )
+
+
+def is_rebuilt(value: object) -> bool:
+    """Return whether `rebuild` takes a value apart: a tuple, a frozenset, or a record of attributes."""
+    cls: Any = type(value)
+    info = inspect_type(cls)
+    if info.is_trusted or info.is_opaque or cls.__eq__ is object.__eq__:
+        return False
+    return issubclass(cls, tuple | frozenset) or (
+        info.content is None and bool(info.slots or info.dict_descriptor)
+    )
+
+
+def rebuild(value: Any, replace: Callable[[Any], Any], *, copies_all: bool = False) -> Any:
+    """Apply a function to all parts of a value, innermost first, and then to the value.
+
+    A tuple, frozenset or record is copied if one of its parts is replaced, or if `copies_all` is set.
+    """
+    if not is_rebuilt(value):
+        return replace(value)
+    cls: Any = type(value)
+    info = inspect_type(cls)
+    items: list[Any] = list(info.content(value)) if info.content else []  # type: ignore[call-overload]
+    attributes = dict(info.attributes(value))
+    old = [*items, *attributes.values()]
+    new = [rebuild(part, replace, copies_all=copies_all) for part in old]
+    if not copies_all and all(map(is_, old, new)):
+        return replace(value)
+    base: Any = next(base for base in (tuple, frozenset, object) if issubclass(cls, base))
+    copied = base.__new__(cls, new[: len(items)]) if info.content else base.__new__(cls)
+    for name, part in zip(attributes, new[len(items) :], strict=True):
+        object.__setattr__(copied, name, part)
+    return replace(copied)
 
 
 def _read_enum_name(value: Any) -> Hashable:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sized
 from contextlib import suppress
 from itertools import combinations
-from typing import TYPE_CHECKING, Any, ClassVar, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, TypeVar, cast
 
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.behaviour import Behaviour
@@ -26,6 +26,7 @@ from dscheck.checker.notation.revisions import (
     iter_fallbacks,
     match_revision,
 )
+from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
@@ -119,6 +120,15 @@ class Model(VariableOwner):
 
     def __repr__(self) -> str:
         return type(self).__name__
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
+        """Reject `copy` and `deepcopy` in a step or property."""
+        if current_run() is not None:
+            raise ModelError(
+                f"{self}: a model cannot be copied; copy its variables or nodes, as in "
+                "`old = deepcopy(self.log)`"
+            )
+        return super().__reduce_ex__(protocol)
 
     # -- in `setup`
 

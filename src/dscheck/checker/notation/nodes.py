@@ -7,12 +7,14 @@ from typing import TYPE_CHECKING, Self, cast
 
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
+from dscheck.checker.notation.copies import copy_node, restore_nodes
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.parameters import FaultBudget, Param
 from dscheck.checker.notation.run import require_run
 from dscheck.checker.notation.values import check_value
+from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -79,7 +81,9 @@ class Node(Ranked, VariableOwner):
         nodes = self._model.all(Node)
         node_classes = {type(node) for node in nodes}
         peer_class = next(base for base in reversed(type(self).__mro__) if base in node_classes)
-        return [cast(Self, node) for node in nodes if isinstance(node, peer_class) and node is not self]
+        return [
+            cast(Self, node) for node in nodes if isinstance(node, peer_class) and node._rank != self._rank
+        ]
 
     @property
     def up(self) -> bool:
@@ -109,6 +113,7 @@ class Node(Ranked, VariableOwner):
         self.layout.check_present(to)
         src = None if m._is_anonymous else self
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
+        addressed = restore_nodes(addressed)
         check_value(addressed, f"{self.name}.send(...)")
         run.send(addressed)
         if not self._model.in_setup:
@@ -131,6 +136,12 @@ class Node(Ranked, VariableOwner):
         """Send the message `m` to every node in `peers`."""
         for peer in self.peers:
             self.send(peer, m)
+
+    def __copy__(self) -> Self:
+        return cast(Self, copy_node(self, variables_of(type(self)), is_deep=False))
+
+    def __deepcopy__(self, _: object) -> Self:
+        return cast(Self, copy_node(self, variables_of(type(self)), is_deep=True))
 
     def __repr__(self) -> str:
         return self.name

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from dataclasses import dataclass
 
+from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import require_run
 from dscheck.checker.notation.values import check_value, format_value, key
@@ -126,7 +127,7 @@ def _record(event: Event, context: str) -> None:
     if not isinstance(event.process, Node):
         raise ModelError(f"{context}: {event.process!r} is not a node; pass the client node")
     check_value(event.on, context)
-    run.record(event)
+    run.record(restore_nodes(event))
 
 
 def _format_object(on: Hashable) -> str:

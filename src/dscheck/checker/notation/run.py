@@ -121,6 +121,13 @@ class Run(ABC):
     cached: Mapping[int, str] | None = None
     """Descriptions of the cached functions that must not read variables, by code object id."""
 
+    has_copies = False
+    """Whether the method has copied a node."""
+
+    def note_copy(self) -> None:
+        """Prepare for copies of nodes, which must not get into the state."""
+        self.has_copies = True
+
     def assign(self, target: Target, value: Any) -> None:
         """Bind another set, list, table or counter to a variable."""
         self.bindings.set(target, value)

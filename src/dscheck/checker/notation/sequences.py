@@ -17,6 +17,7 @@ from itertools import islice
 from typing import Any, ClassVar, NamedTuple, Self, cast
 
 from dscheck.checker.notation import values
+from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.held_objects import BorrowedContainer, is_augmented_assignment
 from dscheck.checker.notation.run import Place, current_run, require_run
@@ -347,7 +348,7 @@ def freeze_items(container: Any, context: object) -> Items:
             f"{context}: a deque variable cannot have a maxlen, because the state does not store it; write "
             "deque(...) without one, and call popleft() when it is full"
         )
-    items = Items(tuple(container))
+    items = Items(restore_nodes(tuple(container)))
     values.check_value(items.items, context)
     return items
 
@@ -356,7 +357,7 @@ def _freeze_argument(value: Any) -> Any:
     """Convert a slice or a counter to a value; return other arguments unchanged."""
     if isinstance(value, slice):
         return _Slice(*map(_freeze_argument, (value.start, value.stop, value.step)))
-    return value.value if isinstance(value, Counter) else value
+    return value.value if isinstance(value, Counter) else restore_nodes(value)
 
 
 def _thaw(value: Any, builtin_class: type[Any]) -> Any:

@@ -9,13 +9,17 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Hashable, Iterable, Iterator, MutableSet, Set
+from dis import opmap
 from typing import Any
 
 from dscheck.checker.notation import values
+from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.held_objects import BorrowedContainer, apply_reflected
 from dscheck.checker.notation.run import Collection, Run, current_run, is_starting_loop, require_run
 from dscheck.checker.notation.values import NotAValue, in_order
 from dscheck.common.errors import ModelError
+
+_CONTAINS_OP = opmap["CONTAINS_OP"]
 
 
 class ObservedSet(NotAValue, Set[Any]):
@@ -26,7 +30,12 @@ class ObservedSet(NotAValue, Set[Any]):
             return NotImplemented
         return len(self) == len(other) and all(element in self for element in in_order(other))
 
-    __hash__ = None  # type: ignore[assignment]
+    def __hash__(self) -> int:
+        """Allow ``s.votes in quorums``, where Python treats a set as a frozenset."""
+        frame = sys._getframe(1)
+        if frame.f_code.co_code[frame.f_lasti] != _CONTAINS_OP:
+            raise TypeError("unhashable type: 'set'; write frozenset(...) around it")
+        return hash(frozenset(self))
 
     def __le__(self, other: Set[Any]) -> bool:
         return len(self) <= len(other) and all(element in other for element in self)
@@ -95,6 +104,11 @@ class ObservedSet(NotAValue, Set[Any]):
         return {*self}
 
 
+def _to_element(value: Any) -> Any:
+    """Return the member to look up for a value. As in Python, a set finds the equal frozenset."""
+    return restore_nodes(frozenset(value) if isinstance(value, set) else value)
+
+
 class BorrowedSet(BorrowedContainer):
     """A built-in set that the method assigned to a variable. It implements the set methods of `Run`."""
 
@@ -132,7 +146,7 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
         return self.builtin or require_run(self._collection)
 
     def __contains__(self, element: Any) -> bool:
-        run = self._run
+        run, element = self._run, _to_element(element)
         return self._can_hold(element) and run.contains(self._collection, element)
 
     def __iter__(self) -> Iterator[Any]:
@@ -164,7 +178,7 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
 
     def _validate(self, elements: Iterable[Any]) -> list[Any]:
         """Return the elements as a list, and check that the set can hold each."""
-        checked = in_order(elements)
+        checked = list(restore_nodes(tuple(in_order(elements))))
         for element in checked:
             values.check_value(element, f"element of {self._name}")
             if not self._can_hold(element):
@@ -196,6 +210,7 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
 
     def discard(self, element: Any) -> None:
         """Remove an element, without observing the set."""
+        element = _to_element(element)
         if self._can_hold(element):
             self._put(element, False)
 

@@ -10,6 +10,7 @@ from typing import Any, TypeVar, cast
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.caches import reject_cached_caller
+from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.members import list_members
@@ -110,13 +111,15 @@ class Variable:
         """Assign the variable, or its table entry `key`."""
         place = owner.layout.place(owner, self.name, key)
         run = require_run(place)
+        if run.has_copies:
+            value = restore_nodes(value)
         run.check_value(place, value)
         run.write(place, value)
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Validate `value`, and return the object that the variable holds after it is assigned."""
         values.check_value(value, owner.layout.place(owner, self.name, key))
-        return value
+        return restore_nodes(value)
 
     def present(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Return the result of reading the variable after `value` was assigned."""

@@ -137,7 +137,7 @@ class PlainSet(TrackedSet):
     def __eq__(self, other: object) -> bool:
         return bool(self.content == _unwrap(other))
 
-    __hash__ = None  # type: ignore[assignment]
+    __hash__ = TrackedSet.__hash__
 
     def __le__(self, other: Set[Any]) -> bool:
         return bool(self.content <= _unwrap(other))

@@ -10,6 +10,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
 from dscheck.checker.notation.values import key
+from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.plain.identity import is_identical
 from dscheck.checker.plain.state import PlainState
 
@@ -48,6 +49,9 @@ class PlainRun(Run):
             result = self.state.call_installed(function)
         self.state.abandon()  # `running` has used the bindings
         return result
+
+    def note_copy(self) -> None:
+        raise Unsupported
 
     # -- variables that are not plain attributes: counters, and the places of faults
 

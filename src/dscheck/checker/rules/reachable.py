@@ -76,6 +76,8 @@ class Reachable:
         """Each `cached_property` or `lru_cache` with its function."""
         self.may_be_nondeterministic = False
         """Whether a source of random numbers or a clock is among them."""
+        self.may_compare_identity = False
+        """Whether a function uses `is`, other than to test for None in a condition, or `id`."""
         self._owners = (model, *model.layout.nodes)
         classes = dict.fromkeys(base for owner in self._owners for base in type(owner).__mro__)
         self._modules = {cls.__module__ for cls in classes if cls not in (*Model.__mro__, *Node.__mro__)}
@@ -171,6 +173,9 @@ class Reachable:
             yield from referents.items()
             return
         names = _used_names(code)
+        self.may_compare_identity |= not names.isdisjoint(("id", "is_", "is_not")) or any(
+            opmap["IS_OP"] in nested.co_code[::2] for nested in _nested_codes(code)
+        )
         for method in sorted(names & self._setup_only.keys()):  # also used outside of setup
             yield from ((method, member) for member in self._setup_only[method])
         for alias in (function.__name__, name.rpartition(".")[2], _FREE_PREFIX + name):

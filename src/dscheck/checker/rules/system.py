@@ -20,6 +20,7 @@ from dscheck.checker.rules.direct.runner import DirectRunner
 from dscheck.checker.rules.encoding import Encoding, StateView
 from dscheck.checker.rules.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
 from dscheck.checker.rules.hidden_state import audit, describe_divergence, hidden_state_error
+from dscheck.checker.rules.identity_audit import IdentityAudit
 from dscheck.checker.rules.instances import (
     CONDITION,
     CONTINUATION,
@@ -109,6 +110,7 @@ class System:
         """The abstract model of @refines."""
         self.direct = DirectRunner(self, direct)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
+        self.identity_audit = IdentityAudit(self)
         self._seed = seed
         self._permutations: PermutationTables | None = None
         self._deliverable: dict[Hashable, Message] = {}
@@ -201,6 +203,7 @@ class System:
         """Run Python on states that the trees do not cover, once for each combination of open choices."""
         with self._timed():
             for tree, state, picks in misses:
+                self.identity_audit.sample(tree, state)
                 with self.profiler.tally_of(self.instances[tree]) as tally:
                     for footprint in self._branches(tree, tally.sample(observe_state(state)), picks):
                         self.python_calls += 1

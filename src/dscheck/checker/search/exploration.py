@@ -12,6 +12,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.identity_audit import IDENTITY_ADVICE
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.quotient import Quotient
 from dscheck.checker.rules.surroundings import Surroundings, prepared
@@ -79,6 +80,9 @@ class Exploration:
         self._discarded_calls = 0
         self._quotient: Quotient | None = None
         self._view_doubt: Doubt | None = None
+        self._identity_warnings: list[str] = []
+        self.needs_tracked_runs = False
+        """Whether the result is void, because a method that ran directly may depend on object identity."""
 
     def _reset_system(self) -> None:
         """Create a system without any footprints."""
@@ -155,7 +159,7 @@ class Exploration:
                     liveness = self._check_liveness(report, report_progress if progress else None)
                     self._audit_view(report, liveness)
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
-                audited = self._audit()
+                audited = self._audit(report)
         except LimitReached as reached:
             stop = stop or reached.limit
         except KeyboardInterrupt:
@@ -258,7 +262,7 @@ class Exploration:
             audit = ViewAudit(self._system, self._search, self._quotient)
             self._view_doubt = audit.find_doubt(self._request, self._budget)
 
-    def _audit(self) -> tuple[int, bool]:
+    def _audit(self, report: Report | SymbolicReport) -> tuple[int, bool]:
         """Return the number of footprints that were run again, and whether the audit finished."""
         audit = self._request.audit
         if audit == "none":
@@ -267,9 +271,23 @@ class Exploration:
             audited = self._system.audit(
                 AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
             )
+            self._audit_identity(report)
         except KeyboardInterrupt:  # the result of the search remains valid
             return 0, False
         return audited, not self._budget.is_expired
+
+    def _audit_identity(self, report: Report | SymbolicReport) -> None:
+        audit = self._system.identity_audit
+        if not (name := audit.find_dependent_method(report.trace, self._budget)):
+            return
+        has_run_directly = any(method.direct_runs for method in self._system.direct.policy.methods.values())
+        if has_run_directly and self._checkpoint is None:  # a checkpoint's states must not be discarded
+            self.needs_tracked_runs = True
+        elif not audit.compare_with_python(self._budget) or has_run_directly:
+            self._identity_warnings.append(
+                f"{name} applies `is` to values, and only some of its runs were compared with Python: "
+                f"{IDENTITY_ADVICE}"
+            )
 
     def _build_result(
         self,
@@ -291,12 +309,9 @@ class Exploration:
         properties = list_checked_properties(system, request.properties)
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
         states = None if request.walks is not None else store
-        graph = None
-        if isinstance(states, Search) and isinstance(report, Report) and self._pool is None:
-            graph = StateGraph(system, states, sum(report.stored))
         unchecked = () if liveness is None else liveness.unchecked
         if self._reduction.classes:  # only canonical states have indices
-            goals, graph = tuple(replace(goal, state=None) for goal in goals), None
+            goals = tuple(replace(goal, state=None) for goal in goals)
         result = Result(
             verdict=Verdict.UNDECIDED,
             origin=find_origin(type(system.model)),
@@ -337,10 +352,18 @@ class Exploration:
             trace_unminimized=is_unminimized,
             symmetry=self._reduction.summarize(report),
             cluster=self._pool.stats if self._pool else None,
-            graph=graph,
-            mistakes=self._find_mistakes(report) if finding is None else (),
+            graph=self._build_graph(report),
+            mistakes=(*self._identity_warnings, *self._find_mistakes(report)) if finding is None else (),
         )
         return _add_verdict(system, result, self._view_doubt)
+
+    def _build_graph(self, report: Report | SymbolicReport) -> StateGraph | None:
+        """Return the state graph, if the search has kept one."""
+        has_none = self._request.walks is not None or self._pool is not None or self._reduction.classes
+        if has_none or self._search is None or not isinstance(report, Report):
+            return None
+        merged = () if self._quotient is None else self._quotient.merged
+        return StateGraph(self._system, self._search, sum(report.stored), merged)
 
     def _describe_revision(self, finding: Finding | None) -> str:
         cls = type(self._model)

@@ -179,16 +179,23 @@ def _explore(
     checkpoint_opener: Callable[[Model, Request], AbstractContextManager[Checkpoint]] | None,
     pool: WorkerPool | None,
 ) -> Result:
-    """Search with one engine. If an advisory property fails, search again without it."""
+    """Search with one engine. If an advisory property fails, search again without it.
+
+    A model that applies `is` to values is searched again without direct runs.
+    """
     with checkpoint_opener(model, request) if checkpoint_opener else nullcontext() as checkpoint:
         model = checkpoint.model if checkpoint else model
         failed = checkpoint.failed_properties if checkpoint else []
         budget = Budget(Limits(seconds=request.time, memory=request.memory))
         while True:
             current = omit_properties(model, request, failed)
-            result = Exploration(model, current, budget, workers, checkpoint, pool).run(progress)
-            if (name := find_failed(model, request, result.finding)) is None:
+            exploration = Exploration(model, current, budget, workers, checkpoint, pool)
+            result = exploration.run(progress)
+            if exploration.needs_tracked_runs:
+                request = replace(request, direct="off")
+            elif (name := find_failed(model, request, result.finding)) is not None:
+                failed = [*failed, name]
+            else:
                 return result
-            failed = [*failed, name]
             if checkpoint is not None:
                 checkpoint.restart_without(failed)

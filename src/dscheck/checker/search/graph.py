@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import evaluate_property
@@ -20,8 +20,10 @@ if TYPE_CHECKING:
 class StateGraph:
     """The states that a breadth-first search has stored, and the transitions between them."""
 
-    def __init__(self, system: System, search: Search, states: int) -> None:
-        self.system, self.search, self._states = system, search, states
+    def __init__(self, system: System, search: Search, states: int, merged: Collection[int] = ()) -> None:
+        """`merged` are the stored states for which a @view lets another one stand."""
+        self.system, self.search, self._states = system, search, states - len(merged)
+        self._merged = merged
 
     def to_networkx(self, limit: int) -> nx.MultiDiGraph[int]:
         """Return the graph, with states numbered in order of discovery.
@@ -37,7 +39,8 @@ class StateGraph:
         import networkx as nx
 
         graph: nx.MultiDiGraph[int] = nx.MultiDiGraph()
-        for index in range(self._states):
+        indices = sorted({*range(self._states + len(self._merged))}.difference(self._merged))
+        for index in indices:
             state = self.search.state(index)
             graph.add_node(
                 index,
@@ -46,7 +49,7 @@ class StateGraph:
                 initial=index < len(self.system.initial),
                 broken=tuple(dict.fromkeys(self._find_violated_invariants(state))),
             )
-        for index in range(self._states):
+        for index in indices:
             for tree, _, target in self.search.successors(index):
                 instance = self.system.instances[tree]
                 if not instance.repeats_steps:

@@ -283,9 +283,9 @@ def _format_range(result: Result) -> str:
         case "depth":
             return f" up to depth {result.depth}"
         case "exhausted":
-            return f" in any of {plural(result.states, 'state')}" + (
-                " within its bound" if result.pruned else ""
-            )
+            under = " under its view" if result.merged else ""
+            within = " within its bound" if result.pruned else ""
+            return f" in any of {plural(result.states, 'state')}{under}{within}"
         case _:
             return " in the explored states"
 

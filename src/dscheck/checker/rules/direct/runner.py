@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 _MAX_SAMPLES: Final = 64
 """The number of states that are kept for the audit."""
+_LISTED_SAMPLES: Final = 8
 
 
 class DirectRunner:
@@ -87,6 +88,13 @@ class DirectRunner:
         self._batches += 1
         if len(self._samples) > _MAX_SAMPLES:
             self._samples, self._stride = self._samples[::2], 2 * self._stride
+
+    def list_sampled_runs(self) -> Iterator[tuple[int, list[int]]]:
+        """Yield the tree and the state of the direct runs in some of the sampled states."""
+        for (changes, trees, steps), _ in self._samples[:: -(len(self._samples) // _LISTED_SAMPLES + 1)]:
+            numbers = dict(changes)
+            state = [numbers.get(slot, 0) for slot in range(max(numbers, default=0) + 1)]
+            yield from ((tree, state) for tree in {*chain.from_iterable(_list_trees([([], trees, steps)]))})
 
     def audit(self, budget: Budget) -> None:
         """Repeat the direct runs of some states; raise HiddenState if a result differs."""

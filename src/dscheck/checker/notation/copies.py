@@ -1,0 +1,72 @@
+"""`copy` and `deepcopy` of a node in a step or property: an object that keeps the values of its variables.
+
+A copy is still a name of its node: it equals the node, and stands for it where it is stored or sent.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from copy import deepcopy
+from functools import cache, partial
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.notation.introspection import NodeCopy, Ranked, rebuild
+from dscheck.checker.notation.run import current_run
+from dscheck.common.user_frames import is_user_code
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.variables import Variable
+
+_KEPT_MEMBERS: Final = ("__qualname__", "__module__")
+
+
+def copy_node(node: Any, variables: dict[str, Variable], *, is_deep: bool) -> Any:
+    """Return the result of `copy` or `deepcopy` of a node. Only they may call its caller."""
+    run = current_run()
+    if run is None or node.layout.model.in_setup or not _is_requested_by_model():
+        return node
+    run.note_copy()
+    original = node._original if isinstance(node, NodeCopy) else node
+    node_class: type = type(original)
+    copied: Any = object.__new__(_copy_class(node_class))
+    attributes = vars(copied)
+    attributes.update(vars(original), _original=original)
+    for name in variables:
+        attributes[name] = deepcopy(getattr(node, name)) if is_deep else getattr(node, name)
+    attributes["_plain_writers"] = {name: partial(attributes.__setitem__, name) for name in variables}
+    return copied
+
+
+def _is_requested_by_model() -> bool:
+    """Return whether the model's own code copies a node, or a list, tuple or dict of nodes.
+
+    Elsewhere, as in a record or a key, a node is only a name.
+    """
+    frame = sys._getframe(3)
+    while frame.f_back is not None and frame.f_back.f_globals is frame.f_globals:
+        frame = frame.f_back
+    if frame.f_back is None or not _is_user_file(frame.f_back.f_code.co_filename):
+        return False
+    whole = frame.f_locals[frame.f_code.co_varnames[0]]
+    if isinstance(whole, dict):
+        return all(isinstance(node, Ranked) and not isinstance(name, Ranked) for name, node in whole.items())
+    parts = whole if isinstance(whole, list) or type(whole) is tuple else [whole]
+    return all(isinstance(part, Ranked) for part in parts)
+
+
+_is_user_file: Callable[[str], bool] = cache(is_user_code)
+
+
+@cache
+def _copy_class(cls: type) -> type:
+    members = {name: getattr(cls, name) for name in _KEPT_MEMBERS}
+    return type(cls)(cls.__name__, (NodeCopy, cls), members)
+
+
+def restore_nodes(value: Any) -> Any:
+    """Return a value that is about to be stored or sent, with each copy of a node replaced by that node."""
+    run = current_run()
+    if run is None or not run.has_copies:
+        return value
+    return rebuild(value, lambda part: part._original if isinstance(part, NodeCopy) else part)
