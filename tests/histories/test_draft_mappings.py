@@ -316,6 +316,19 @@ def test_a_log_without_contents_is_a_set_of_paths(tmp_path, status, exit_code):
     assert check_draft(tmp_path, as_table("method,url,status", rows)).exit_code == exit_code
 
 
+def test_without_a_status_the_result_of_head_is_unanswered(tmp_path):
+    rows = ["HEAD,/b/x,ok", "PUT,/b/x,ok", "PUT,/b/y,ok"]
+    assert check_draft(tmp_path, as_table("method,url,status", rows)).exit_code == 3
+
+
+@pytest.mark.parametrize(
+    ("error", "exit_code"), [("too many requests", 1), ("rejected", 1), ("disk error", 3), ("timeout", 0)]
+)
+def test_only_a_write_that_was_turned_away_certainly_had_no_effect(tmp_path, error, exit_code):
+    rows = ["put,1,", f"put,2,{error}", "get,2,"]
+    assert check_draft(tmp_path, as_table("op,value,error", rows)).exit_code == exit_code
+
+
 @pytest.mark.parametrize(
     ("taken", "exit_code"), [((5, 1, 9, 3), 0), ((5, 1, 9, 9), 1), ((1, 3, 5, 9), 3), ((9, 5, 3, 1), 3)]
 )

@@ -64,6 +64,7 @@ def test_false_with_a_timeout_is_unknown(verdict):
         ("grpc_code", "0", "4", "holds"),
         ("grpc_code", "0", "9", "undecided"),
         ("errno", "0", "110", "holds"),
+        ("errno", "0", "2013", "holds"),
         ("rc", "0", "-1", "undecided"),
         ("sqlstate", "00000", "40P01", "undecided"),
         ("state", "00000", "08006", "holds"),
@@ -137,3 +138,9 @@ def test_a_cas_whose_connection_was_refused_says_nothing_about_the_value(tmp_pat
 )
 def test_error_in_place_of_a_result(rows, columns, expected, verdict):
     assert verdict("op,key,value", "put,a,1", *rows, columns=columns) == expected
+
+
+@pytest.mark.parametrize(("element", "expected"), [(1, "violated"), (2, "holds")])
+def test_contains_that_found_nothing_returned_false(element, expected, verdict):
+    rows = ["add,1,,200", "contains,1,true,200", f"contains,{element},,404"]
+    assert verdict("op,argument,result,status", *rows) == expected

@@ -12,4 +12,5 @@
 # Records, for the mappings of `verify` and `follow`:
 #   records         any file as a stream of records
 #   table_records   the rows of a table as records
+#   spaced_tables   the same for W3C logs and columns of fixed width
 #   json_paths      the records at a path in a JSON value

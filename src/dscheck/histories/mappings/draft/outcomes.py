@@ -31,7 +31,7 @@ from dscheck.specifications.functions import ArgumentKind
 
 _NEVER_APPLIED: Final = ("400", "401", "403", "429")
 """HTTP statuses of requests that were turned away, and say nothing about the data."""
-_TURNED_AWAY: Final = re.compile(r"^(refused|rejected|eagain)\b|too.?many.?requests|rate.?limit|throttl")
+_TURNED_AWAY: Final = re.compile(r"^(refused|rejected)\W*$|too.?many.?requests|rate.?limit|throttl")
 """The same in words."""
 _ERROR_NAMES: Final = split_words("error err errno exception failure threw thrown raised")
 _LEVELS: Final = split_words("debug info warn warning error")

@@ -87,6 +87,9 @@ def _guess_element(guesses: Guesses) -> None:
         guesses.arguments = dict.fromkeys(guesses.meanings, last[0])
     else:
         guesses.questions.append("Which field names the object? None was recognised.")
+    outcome = guesses.roles.get("outcome")
+    if outcome is None or not all(map(str.isdigit, outcome.at(guesses.returns))):
+        guesses.unanswered.append("What shows whether HEAD found the object? No field has HTTP's status.")
 
 
 def _guess_arguments_and_results(operations: _Operations) -> None:
@@ -96,11 +99,8 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
         named = next((field for field in guesses.list_free() if field.role == "result"), None)
         read = written if written.role != "argument" else named  # no read has found anything
     is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
-    if (
-        written
-        and read
-        and not (is_counter or written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS))
-    ):
+    is_named = written and (written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS))
+    if written and read and not is_named and not is_counter:
         values = collect_values(written, operations.writes)
         repeated = set(values) & set(collect_values(read, operations.reads))
         is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))

@@ -267,7 +267,7 @@ class _Writer:
             pair = f"(message[{_quote(messages.offset)}], message[{_quote(messages.value)}])"
             yield 'if function == "poll" and result is not None:'
             yield f"    result = [{pair} for message in result]"
-        if self._guesses.has_only_existence and "outcome" in self._roles:
+        if self._guesses.has_only_existence:
             yield 'if function == "contains":'
             yield "    result = True  # unless the outcome is that nothing was found"
 
