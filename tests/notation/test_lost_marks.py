@@ -136,6 +136,7 @@ def test_a_mark_that_is_left_out_on_purpose_or_by_another_model_is_harmless(
 AMBIGUOUS = {
     "conditional": (indent(FEW + "if True:\n" + indent(FEW.replace("2", "3"))), "has the same name"),
     "not after the class": ("SIZE = 2\n" + FEW, "is in no class"),
+    "not written as a method": (FEW.replace("self", "model"), "outside of Gate"),
     "with another decorator": ("@logged\n" + FEW, "outside of Gate"),
 }
 
@@ -146,6 +147,12 @@ def test_an_ambiguous_case_is_a_warning(case: str, tmp_path: Path) -> None:
     result = explore(load(tmp_path, GATE + text))
     assert result.verdict is Verdict.HOLDS
     assert [message in warning for warning in result.warnings] == [True]
+
+
+def test_a_function_that_another_file_offers_is_a_warning(tmp_path: Path) -> None:
+    class Mine(load(tmp_path, GATE + FEW)): ...  # type: ignore[misc]
+
+    assert ["outside of Gate" in warning for warning in explore(Mine).warnings] == [True]
 
 
 def test_a_notebook_gets_a_warning_until_the_function_is_assigned(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -219,6 +219,17 @@ def test_correct_code_gets_no_warning(step: str, condition: str, tmp_path: Path)
     assert check(write(tmp_path, step, condition)).mistakes == ()
 
 
+def test_annotations_that_cannot_be_tested_are_ignored(tmp_path: Path) -> None:
+    members = """\
+class Ranked(Protocol):
+    rank: int
+other: Ranked | bool = var(3)
+def ranks(self, one: Ranked, two: "Missing"):
+    return one.rank == two.rank
+"""
+    assert check(write(tmp_path, "s.ready = self.ranks is None", members=members)).mistakes == ()
+
+
 def test_a_property_that_is_not_checked_gets_no_warning(tmp_path: Path) -> None:
     path = write(tmp_path, condition="not s.leads")
     assert check(path, properties=["known"]).mistakes == ()

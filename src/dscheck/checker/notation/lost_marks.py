@@ -129,16 +129,20 @@ def _find_in_file(
         if isinstance(scope, ast.FunctionDef) and source.definitions[scope] in own:
             lost = LostMark(f"{subject} inside of the method {scope.name}; indent it less", is_plain)
         elif previous in own:
-            is_file = source.name == namespace.get("__file__")  # a later cell may assign it
-            lost = LostMark(
-                f"{subject}, but is outside of {own[previous].__name__}; indent it", is_plain and is_file
-            )
+            is_certain = is_plain and _is_misindented(node, source, classes[0])
+            lost = LostMark(f"{subject}, but is outside of {own[previous].__name__}; indent it", is_certain)
         elif scope is source.tree and _is_stray_global(node, previous, namespace, root):
             lost = LostMark(f"{subject}, but is in no class; move it into the model", False)
         else:
             continue
         if not _is_in_a_model(source, node, root):
             yield lost
+
+
+def _is_misindented(node: ast.FunctionDef, source: SourceFile, model: type) -> bool:
+    """Return whether a function after a class cannot be meant for another file, or for a later cell."""
+    is_own_file = source.name == getattr(sys.modules.get(model.__module__), "__file__", None)
+    return is_own_file and [parameter.arg for parameter in node.args.args[:1]] == ["self"]
 
 
 def _find_kind(decorator: ast.expr, namespace: dict[str, Any]) -> str:

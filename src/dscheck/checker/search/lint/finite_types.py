@@ -174,8 +174,11 @@ def _is_container(value: Any) -> bool:
 def _has_class(value: Any, annotation: Any) -> bool:
     """Return whether a value may have the outer class of an annotation; any container stands for another."""
     cls = get_origin(annotation) or annotation
-    if annotation is Any or not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
+    if annotation is Any or not isinstance(cls, type):
         return True
     if get_origin(annotation) is not None and issubclass(cls, Collection):
         return _is_container(value)
-    return isinstance(value, int | float) if cls is float else isinstance(value, cls)
+    try:
+        return isinstance(value, int | float if cls is float else cls)
+    except TypeError:  # a protocol or a TypedDict
+        return True

@@ -109,7 +109,7 @@ class Method:
         if not all(isinstance(one, type) and one is not Any for one in alternatives):
             return []
         present = list_classes(self.model)
-        return [cls for one in alternatives for cls in [c for c in present if issubclass(c, one)] or [one]]
+        return [cls for one in alternatives for cls in [c for c in present if one in c.__mro__] or [one]]
 
     def infer(self, node: ast.expr) -> Any:
         """Return the declared type of an expression."""
