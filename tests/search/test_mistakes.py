@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from command import dscheck
-from dscheck import Result, Verdict, explore
+from dscheck import Result, Verdict, explore, prove
 from dscheck.checker import catalogue
 
 MODEL = """\
@@ -156,6 +156,7 @@ def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
         ("any(p.role == 'lead' for p in s.peers)", "`p.role` is compared"),
         ("any(e.colour == 'red' for p in self.servers for e in p.log)", "`e.colour` is compared"),
         ("any(m.answer == 'Yes' for m in self.in_flight(Vote))", "`m.answer` is compared"),
+        ("self.in_flight(Vote, answer='Yes')", "`answer='Yes'` asks for a value that Literal["),
         ("'red' in s.colours[True]", "which Colour excludes"),
         ("s.marks == {}", "`s.marks` is compared with `{}`"),
         ("s.phase == 'runing'", "which no step of the model assigns; did you mean 'running'?"),
@@ -182,6 +183,7 @@ def test_a_mistake_in_a_condition(condition: str, warning: str, tmp_path: Path) 
         ("s.ready == True", "", "`s.ready == True` has no effect"),
         ("ready = True", "", "`ready = ...` sets a local name that is never read"),
         ("s.leads", "", "add () to call it"),
+        ("s.log.clear", "", "add () to call it"),
         ("Vote(answer='no')", "", "pass it to send(...)"),
         ("s.marks.union(s.marks)", "", "assign the result to `s.marks`"),
         ("match s.role:\n    case 'leader' | 'Follower': pass", "", "`'Follower'`"),
@@ -235,6 +237,19 @@ def test_a_property_that_is_not_checked_gets_no_warning(tmp_path: Path) -> None:
     assert check(path, properties=["known"]).mistakes == ()
     path.write_text(path.read_text() + "class Fixed(Cluster):\n    def safe(self, s): return not s.ready\n")
     assert explore(catalogue.load_class(path, "Fixed")).mistakes == ()
+
+
+def test_a_function_that_a_method_uses_is_checked(tmp_path: Path) -> None:
+    path = write(tmp_path, condition="leads(s)")
+    path.write_text(path.read_text() + "def leads(s: Server): return s.role == 'Leader'\n")
+    assert get_warning(check(path)).startswith("leads (cluster.py, line 65): `s.role` is compared")
+
+
+@pytest.mark.slow
+def test_a_proof_warns_too(tmp_path: Path) -> None:
+    proof = prove(catalogue.load_class(write(tmp_path, condition="s.role == 'Leader'"), ""))
+    assert proof.verdict is Verdict.HOLDS
+    assert ["`s.role` is compared with `'Leader'`" in warning for warning in proof.warnings] == [True]
 
 
 def test_a_mistake_fails_a_strict_run(tmp_path: Path) -> None:

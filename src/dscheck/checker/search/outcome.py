@@ -71,6 +71,8 @@ class ModelOutcome(Outcome):
     seconds: float
     account: Account = field(default_factory=Account)
     """The coverage, omissions and assumptions behind the verdict."""
+    mistakes: tuple[str, ...] = ()
+    """Warnings about probable mistakes in the model, such as a comparison with a misspelt value."""
     revision_note: str = ""
     """A warning about the revision of the catalogue model, if another one may give another verdict."""
 

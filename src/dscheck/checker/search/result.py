@@ -83,8 +83,6 @@ class Result(ModelOutcome):
     """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
     untested_durable: tuple[str, ...] = ()
     """Variables declared with `durable`, if no node could crash."""
-    mistakes: tuple[str, ...] = ()
-    """Warnings about probable mistakes in the model, such as a value outside of its annotation."""
     stuck: int
     """States from which the goal of the violated @recoverable property is unreachable."""
     counts: Mapping[str, int | None]

@@ -20,6 +20,7 @@ from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.fifo import Queue
 from dscheck.checker.search.lint.finite_types import (
+    find_annotation,
     find_item_type,
     format_annotation,
     list_alternatives,
@@ -60,6 +61,20 @@ class Comparisons:
                 item_type = find_item_type(method.infer(right))
                 if item_type is not Any:
                     yield from self._check_operand(method, right, item_type, left)
+
+        for node in method.nodes:
+            match node:
+                case ast.Call(func=ast.Attribute(attr="in_flight"), args=[kind], keywords=keywords):
+                    yield from self._check_wanted_fields(method, method.find_global(kind), keywords)
+
+    def _check_wanted_fields(self, method: Method, cls: Any, keywords: list[ast.keyword]) -> Iterator[str]:
+        for keyword in keywords if isinstance(cls, type) else ():
+            annotation = find_annotation(cls, keyword.arg or "", type(method.model))
+            if keyword.arg not in self._misannotated and _excludes(
+                annotation, method.find_global(keyword.value)
+            ):
+                text = f"{quote(keyword)} asks for a value that {format_annotation(annotation)} excludes"
+                yield method.warn(keyword.value, text)
 
     def _check_operand(
         self, method: Method, subject: ast.expr, annotation: Any, other: ast.expr

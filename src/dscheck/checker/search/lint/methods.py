@@ -40,19 +40,27 @@ def list_classes(model: Model) -> list[type]:
 
 
 def list_methods(model: Model) -> list[Method]:
-    """Return the user's methods whose source is available, unless an override has replaced them."""
+    """Return the user's methods that no override replaces, and the functions of their modules that they use.
+
+    Those without source are left out.
+    """
     kinds = {declared.function: declared.kind for declared in declared_in(type(model))}
     kinds = {unwrap(function): kind for function, kind in kinds.items()}
     methods: dict[FunctionType, Method] = {}
     for cls in list_classes(model):
         for owner in filter(is_user_class, cls.__mro__):
-            for function in list_functions(owner):
-                if function in methods or _is_replaced(cls, function):
-                    continue
-                source = read_source(function.__code__.co_filename)
+            functions = [function for function in list_functions(owner) if not _is_replaced(cls, function)]
+            for function in functions:  # the list grows
+                source = None if function in methods else read_source(function.__code__.co_filename)
                 if source and (node := source.find_function(function.__code__)):
                     methods[function] = Method(model, cls, owner, function, node, kinds.get(function, ""))
+                    functions += _list_helpers(methods[function])
     return sorted(methods.values(), key=lambda one: (one.function.__code__.co_filename, one.node.lineno))
+
+
+def _list_helpers(method: Method) -> list[FunctionType]:
+    values = (method.find_global(node) for node in method.nodes if isinstance(node, ast.Name))
+    return [one for one in values if isfunction(one) and one.__globals__ is method.function.__globals__]
 
 
 def _is_replaced(cls: type, function: FunctionType) -> bool:

@@ -53,11 +53,19 @@ def find_mistakes(
     """
     if _is_skipped.get():
         return
-    yield from (lost.message for lost in find_lost_marks(type(system.model), Model))
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
+    misannotated = {subject.name for subject in excluded}
+    yield from find_mistakes_in_source(system, selected, misannotated, is_complete=is_complete)
+
+
+def find_mistakes_in_source(
+    system: System, selected: Collection[str] | None, misannotated: Collection[str] = (), *, is_complete: bool
+) -> Iterator[str]:
+    """Yield the warnings that need no reachable state; `misannotated` variables already have one."""
+    yield from (lost.message for lost in find_lost_marks(type(system.model), Model))
     methods = list_methods(system.model)
-    comparisons = Comparisons(system, {subject.name for subject in excluded}, is_complete=is_complete)
+    comparisons = Comparisons(system, misannotated, is_complete=is_complete)
     for method in methods:
         if selected is None or method.kind not in SELECTABLE or method.node.name in selected:
             yield from comparisons.check(method)

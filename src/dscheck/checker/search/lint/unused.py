@@ -44,6 +44,8 @@ def _advise_on_dropped(method: Method, value: ast.expr) -> str:
         case ast.Call(func=function):
             cls = method.find_global(function)
             return "pass it to send(...)" if isinstance(cls, type) and issubclass(cls, Message) else ""
+        case ast.Attribute(attr="clear" | "pop" | "popleft" | "sort" | "reverse"):
+            return "add () to call it"
     return "add () to call it" if is_method(method, value) else ""
 
 

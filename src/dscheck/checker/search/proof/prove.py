@@ -15,6 +15,7 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.search.accounting import describe_bounds, describe_zero_budgets, find_revision_omissions
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.interrupts import raise_if_interrupted
+from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats, BoundedSearch
 from dscheck.checker.search.proof.domains import Domains
@@ -233,8 +234,12 @@ class _Prover:
     ) -> Proof:
         domains = self._domains if self._domains is not None else Domains(())
         account = self._build_account()
+        verdict, selected = _decide_verdict(stop, finding, account), (*self._properties, *self._lemmas)
+        is_proved = verdict is Verdict.HOLDS
+        mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
         return Proof(
-            verdict=_decide_verdict(stop, finding, account),
+            verdict=verdict,
+            mistakes=tuple(dict.fromkeys(mistakes)),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,

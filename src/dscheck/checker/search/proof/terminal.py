@@ -33,6 +33,7 @@ def format_warnings(proof: Proof) -> Iterator[str]:
             "the proof covers only the values seen in the base case: "
             "limit unbounded variables with a @lemma or a @bound"
         )
+    yield from proof.mistakes
     if proof.revision_note:
         yield proof.revision_note
 
