@@ -132,9 +132,7 @@ class FiniteTypes:
     def _build_container_test(self, annotation: Any, depth: int) -> Test | None:
         if (item_type := find_item_type(annotation)) is not Any:
             test = self.build_test(item_type, depth + 1)
-            if test is None:
-                return None
-            return lambda value: not _is_container(value) or all(map(test, value))
+            return None if test is None else _build_items_test(test)
         parts = get_args(annotation) if get_origin(annotation) is tuple else ()
         tests = [self.build_test(part, depth + 1) for part in parts]
         if not any(tests):
@@ -150,16 +148,28 @@ class FiniteTypes:
             for name in list_fields(cls)
             if (test := self.build_test(find_annotation(cls, name, self._model), depth + 1))
         }
-        valid: dict[int, Any] = {}  # by id: many lists share their records
+        if not tests:
+            return None
+        return lambda value: (
+            type(value) is not cls or all(test(getattr(value, name)) for name, test in tests.items())
+        )
 
-        def test_record(value: Any) -> bool:
-            if id(value) not in valid and type(value) is cls:
-                if not all(test(getattr(value, name)) for name, test in tests.items()):
-                    return False
-                valid[id(value)] = value
+
+def _build_items_test(test: Test) -> Test:
+    """Return a test of all items of a container. Many lists share their items, so each is tested once."""
+    valid: dict[int, Any] = {}  # by id; it keeps the items alive
+
+    def test_items(value: Any) -> bool:
+        if not _is_container(value):
             return True
+        for item in value:
+            if id(item) not in valid:
+                if not test(item):
+                    return False
+                valid[id(item)] = item
+        return True
 
-        return test_record if tests else None
+    return test_items
 
 
 def list_fields(cls: type) -> list[str]:
