@@ -57,7 +57,7 @@ class ReplicatedLog(Model):
 
 
 class Replica(Node):
-    log: list[str] = var([])
+    log: tuple[str, ...] = var(())
 
 
 class GrowingLogs(Model):
@@ -72,15 +72,15 @@ class GrowingLogs(Model):
     @action
     def copy(self, r: Replica) -> None:
         source = choose([other for other in self.replicas if len(other.log) > len(r.log)])
-        r.log = list(source.log[: len(source.log) - choose((1, 0))])
+        r.log = source.log[: len(source.log) - choose((1, 0))]
 
     @action
     def extend(self, r: Replica) -> None:
         require(all(len(other.log) <= len(r.log) for other in self.replicas))
-        r.log += ["v"] * choose(range(LAG - (len(r.log) - self.shortest()) + 1))
+        r.log += ("v",) * choose(range(LAG - (len(r.log) - self.shortest()) + 1))
 
     @view
-    def without_common_prefix(self, r: Replica) -> list[str]:
+    def without_common_prefix(self, r: Replica) -> tuple[str, ...]:
         return r.log[self.shortest() :]
 
     @always

@@ -161,7 +161,7 @@ def test_pictures_and_itf_show_the_lasso(tmp_path):
     options = [part for kind, path in files.items() for part in (f"--{kind}", path)]
     assert dscheck("explore", f"{__file__}:Broken", *options).exit_code == 1
     text = {kind: path.read_text() for kind, path in files.items()}
-    assert "eventually(always(j.done)) is false at the start" in text["html"]
+    assert "eventually(always(j2.done)) is false at the start" in text["html"]
     assert 'class="loop"' in text["svg"]
     assert "loop forever" in text["mermaid"]
     assert "2 -> 1" in text["dot"]

@@ -155,9 +155,9 @@ def test_a_violation_names_the_arguments_and_the_failing_subformula():
     assert result.finding.arguments == (("j", "j2"),)
     assert ([step.label for step in result.trace.steps], result.trace.loop) == (["start(j2)", "cancel()"], 2)
     assert reasons(result) == [
-        ("j.started is true after step 1", {"j": "j2", "j.started": "True"}),
-        ("eventually(j.done) is false after step 1", {}),
-        ("j.done is false after step 2", {"j": "j2", "j.done": "False"}),
+        ("j2.started is true after step 1", {"j2.started": "True"}),
+        ("eventually(j2.done) is false after step 1", {}),
+        ("j2.done is false after step 2", {"j2.done": "False"}),
         ("enabled in the last state: start(j1), start(j2)", {}),
     ]
 

@@ -1,7 +1,9 @@
 """Random temporal formulas on random models: SPIN gives the same verdicts. Skipped without `spin` and `cc`.
 
-A state of the Promela model is a position of a run: a value of `x`, and the step that follows. Fairness is a
-premise of each claim.
+A state of the Promela model is a position of a run: a value of `x`, and the step that follows. SPIN
+translates fairness premises very slowly, so the model monitors fairness. `turn` passes each step when that is
+taken or need not be, and a fair run completes infinitely many rounds. For strong fairness, the model guesses
+once which steps will never be enabled again.
 """
 
 from __future__ import annotations
@@ -9,7 +11,7 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-from dataclasses import replace
+from collections.abc import Iterator
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -55,28 +57,35 @@ def to_ltl(table: Table, term: Term) -> str:
     return f"((({sum(1 << state for state in argument)} >> x) & 1) == 1)"
 
 
-def to_promela(table: Table, terms: list[Term]) -> str:
-    def enter(guard: str, state: int) -> list[str]:
-        moves = [*list_moves(table, state), (STOP, state)]
-        return [
-            f":: d_step {{ {guard} -> started = 1; x = {state}; step = {n}; to = {to} }}" for n, to in moves
-        ]
+def select(table: Table, fairness: object) -> int:
+    """Return the steps with this fairness, as a bit mask."""
+    return sum(1 << number for number, step in enumerate(STEPS) if table.fairness[step[0]] == fairness)
 
-    options = [option for state in table.initial for option in enter("!started", state)]
-    options += [o for x in range(table.size) for o in enter(f"started && step != {STOP} && to == {x}", x)]
-    premises = ["true"]
-    for step in (step for step in STEPS if table.fairness[step[0]]):
-        enabled, taken = (to_ltl(table, (test, step)) for test in ("enabled", "taken"))
-        is_weak = table.fairness[step[0]] == "weak"
-        premises.append(
-            f"([] <> (!{enabled} || {taken}))" if is_weak else f"(([] <> {enabled}) -> ([] <> {taken}))"
-        )
-    claims = (
-        f"ltl c{n} {{ ({' && '.join(premises)}) -> ((!started) U (started && {to_ltl(table, term)})) }}"
-        for n, term in enumerate(terms)
-    )
-    process = ["active proctype model() { do", *options, f":: step == {STOP}", "od }"]
-    return "\n".join(["bool started; byte x, step, to;", *process, *claims, ""])
+
+def enter(table: Table, guard: str, state: int, moves: list[tuple[int, int]]) -> Iterator[str]:
+    """Yield the options that go to a position with this state, and update the monitor of fairness."""
+    enabled = sum({1 << number for number, _ in list_moves(table, state)})
+    excused = select(table, False) | select(table, "weak") & ~enabled
+    for number, target in [*moves, (STOP, state)]:
+        position = f"started = 1; x = {state}; step = {number}; to = {target}"
+        turn = f"turn = turn % {STOP}; turn = turn + ((({excused | 1 << number} | avoided) >> turn) & 1)"
+        yield f":: d_step {{ {guard} -> {position}; {turn}; lied = lied || (avoided & {enabled}) }}"
+
+
+def to_promela(table: Table, terms: list[Term]) -> str:
+    lines = ["bool started, lied; byte x, step, to, turn, avoided;", "active proctype model() { do"]
+    for state in range(table.size):
+        moves = list_moves(table, state)
+        lines += enter(table, "!started", state, moves) if state in table.initial else ()
+        lines += enter(table, f"started && step != {STOP} && to == {state}", state, moves)
+        lines += enter(table, f"step == {STOP} && to == {state}", state, [])
+    guesses = (steps for steps in range(1, 1 << STOP) if not steps & ~select(table, "strong"))
+    lines += (f":: d_step {{ started && !avoided -> avoided = {steps} }}" for steps in guesses)
+    lines.append("od }")
+    for number, term in enumerate(terms):
+        claim = f"(!started) U (started && {to_ltl(table, term)})"
+        lines.append(f"ltl c{number} {{ ([] <> (turn == {STOP} && !lied)) -> ({claim}) }}")
+    return "\n".join([*lines, ""])
 
 
 def run(folder: Path, *command: str) -> str:
@@ -89,9 +98,6 @@ def run(folder: Path, *command: str) -> str:
 def test_spin_gives_the_same_verdicts(seed: int, tmp_path: Path) -> None:
     random = Random(seed)
     table = draw_table(random, may_bound=False)
-    # SPIN's translation takes exponential time in the number of premises.
-    fairness = {"left": ("weak", "strong")[seed % 2], "right": ("weak", False)[seed % 2], "jump": False}
-    table = replace(table, fairness=fairness)
     terms = [draw_term(random, table, random.randint(1, 3)) for _ in range(CLAIMS_PER_MODEL)]
     (tmp_path / "model.pml").write_text(to_promela(table, terms))
     run(tmp_path, "spin", "-a", "model.pml")

@@ -8,10 +8,12 @@ from typing import Literal, NamedTuple, NewType
 
 from dscheck import (
     Counter,
+    Formula,
     Message,
     Model,
     Node,
     action,
+    all_of,
     always,
     bound,
     budget,
@@ -20,12 +22,17 @@ from dscheck import (
     durable,
     each,
     ends,
+    eventually,
+    leads_to,
     mutant,
+    now,
     param,
     receive,
     refines,
     require,
     sometimes,
+    taken,
+    temporal,
     var,
     volatile,
 )
@@ -182,3 +189,11 @@ class Forgetful(Everything):
     @action
     def start(self, p: ForgetfulServer) -> None:  # type: ignore[override]
         p.started = True
+
+
+class Progressing(Everything):
+    @temporal
+    def elects(self, s: Server) -> Formula:
+        has_leader = ~now(lambda: self.leader is None) | (lambda: s.term > 1)
+        everywhere = all_of(always(eventually(taken(self.ask, other))) for other in self.all(Server))
+        return leads_to(lambda: s.term > 0, has_leader & everywhere) & always(lambda: s.term >= 0)

@@ -1,7 +1,10 @@
 //! Transition-based generalized Büchi automata, and the letters that they read from a state graph.
 
+use std::ops::Range;
+
 use super::graph::{GOAL, Labels, StateGraph};
-use crate::components::FilteredGraph;
+use crate::budget::{Budget, StopReason};
+use crate::components::{Components, FilteredGraph};
 
 /// A transition of an automaton. A letter is a set of propositions, with one bit for each.
 #[derive(Clone, Copy)]
@@ -47,12 +50,38 @@ impl Automaton {
         moves
     }
 
+    /// Flags the states that lie on an accepting cycle.
+    pub fn find_recurring(&self, budget: &Budget) -> Result<Vec<bool>, StopReason> {
+        let mut is_recurring = vec![false; self.len()];
+        for states in Components::find(self, budget)?.groups(0) {
+            let transitions = states.iter().flat_map(|&state| &self.transitions[state as usize]);
+            let internal = transitions.filter(|transition| states.contains(&transition.target));
+            let postponed = internal.fold(u32::MAX, |postponed, transition| postponed & transition.postponed);
+            states.iter().for_each(|&state| is_recurring[state as usize] = postponed == 0);
+        }
+        Ok(is_recurring)
+    }
+
     /// Returns whether a state accepts every continuation, by a loop without any condition.
     pub fn is_universal(&self, state: u32) -> bool {
         self.transitions[state as usize].iter().any(|transition| {
             (transition.required, transition.forbidden, transition.postponed, transition.target)
                 == (0, 0, 0, state)
         })
+    }
+}
+
+impl FilteredGraph for Automaton {
+    fn len(&self) -> usize {
+        self.transitions.len()
+    }
+
+    fn edges(&self, state: u32) -> Range<u32> {
+        0..self.transitions[state as usize].len() as u32
+    }
+
+    fn target(&self, state: u32, transition: u32) -> Option<u32> {
+        Some(self.transitions[state as usize][transition as usize].target)
     }
 }
 

@@ -153,6 +153,9 @@ impl Scc<'_> {
 /// The condition under which a cycle violates a property: a set of eventualities, one bit each, none of which
 /// all of its steps may postpone.
 pub trait Acceptance {
+    /// Returns false if no accepted cycle can visit the state.
+    fn may_repeat(&self, state: u32) -> bool;
+
     /// Returns whether a run that takes all steps of the component forever meets the condition.
     fn accepts(&self, scc: &Scc) -> bool;
 
@@ -171,6 +174,10 @@ struct VisitsViolation<'a> {
 }
 
 impl Acceptance for VisitsViolation<'_> {
+    fn may_repeat(&self, _: u32) -> bool {
+        true
+    }
+
     fn accepts(&self, scc: &Scc) -> bool {
         scc.nodes.iter().any(|&node| self.pending_at(scc.region.states[node as usize]) == 0)
     }
@@ -185,7 +192,7 @@ impl Acceptance for VisitsViolation<'_> {
 }
 
 /// After this many counterexamples, the search for a shorter one stops.
-pub const MAX_LASSOS: usize = 256;
+const MAX_LASSOS: usize = 256;
 
 /// Returns a short fair run that violates the property, or `None` if there is none.
 pub fn find_fair_violation(
@@ -197,66 +204,87 @@ pub fn find_fair_violation(
     budget: &Budget,
 ) -> Result<Option<Lasso>, StopReason> {
     let pending = PendingStates::find(graph, levels, property, labels, budget)?;
-    find_fair_lasso(
-        graph,
-        fairness,
-        &pending,
-        &VisitsViolation { graph, property, labels },
-        None,
-        MAX_LASSOS,
-        budget,
-    )
+    let acceptance = &VisitsViolation { graph, property, labels };
+    FairCycles { graph, fairness, pending: &pending, acceptance }.find_lasso(None, budget)
 }
 
-/// Returns a short fair lasso among the pending states whose cycle is accepted, or `best` if that is no
-/// longer. It builds at most `max_lassos` further lassos in search of a shorter one.
-pub fn find_fair_lasso(
-    graph: &StateGraph,
-    fairness: &[Fairness],
-    pending: &PendingStates,
-    acceptance: &impl Acceptance,
-    mut best: Option<Lasso>,
-    max_lassos: usize,
-    budget: &Budget,
-) -> Result<Option<Lasso>, StopReason> {
-    let has_strong = fairness.contains(&Fairness::Strong);
-    let mut node_of = pending.ranks.clone();
-    let mut regions = vec![pending.states.clone()];
-    let mut lasso_count = 0;
-    while let Some(states) = regions.pop() {
-        states.iter().enumerate().for_each(|(node, &state)| node_of[state as usize] = node as u32);
-        let region = Region { graph, fairness, states: &states, node_of: &node_of };
-        let components = Components::find(&region, budget)?;
-        for nodes in nearest_first(&components) {
-            let nearest = nodes.iter().map(|&node| pending.ranks[states[node as usize] as usize]).min();
-            let distance = pending.distance(nearest.unwrap_or(0));
-            if best.as_ref().is_some_and(|best| best.length <= distance || lasso_count > max_lassos) {
-                break;
-            }
-            let scc = Scc { region: &region, nodes, component_of: &components.component_of };
-            if !acceptance.accepts(&scc) || scc.starves_fair_action(budget)? {
-                continue;
-            }
-            let avoided = if has_strong { scc.nodes_to_avoid(budget)? } else { Vec::new() };
-            if !avoided.contains(&true) {
-                lasso_count += 1;
-                let candidate = lasso::build_lasso(
-                    &region,
-                    &components.component_of,
-                    nodes,
-                    pending,
-                    acceptance,
-                    budget,
-                )?;
-                best = best.filter(|best| best.length <= candidate.length).or(Some(candidate));
-                continue;
-            }
-            let remaining = nodes.iter().zip(avoided).filter(|(_, avoided)| !avoided);
-            regions.push(remaining.map(|(&node, _)| states[node as usize]).collect());
-        }
-        states.iter().for_each(|&state| node_of[state as usize] = NONE);
+/// The search for cycles among the pending states that are fair and accepted.
+pub struct FairCycles<'a, A> {
+    pub graph: &'a StateGraph,
+    pub fairness: &'a [Fairness],
+    pub pending: &'a PendingStates,
+    pub acceptance: &'a A,
+}
+
+impl<A: Acceptance> FairCycles<'_, A> {
+    /// Returns a short lasso, or `best` if none is shorter.
+    pub fn find_lasso(&self, mut best: Option<Lasso>, budget: &Budget) -> Result<Option<Lasso>, StopReason> {
+        let mut lasso_count = 0;
+        self.visit_components(best.as_ref().map_or(usize::MAX, |best| best.length), budget, |scc| {
+            let candidate = lasso::build_lasso(
+                scc.region,
+                scc.component_of,
+                scc.nodes,
+                self.pending,
+                self.acceptance,
+                budget,
+            )?;
+            let shortest = best.take().filter(|best| best.length <= candidate.length).unwrap_or(candidate);
+            let length = best.insert(shortest).length;
+            lasso_count += 1;
+            Ok(if lasso_count > MAX_LASSOS { 0 } else { length })
+        })?;
+        Ok(best)
     }
-    Ok(best)
+
+    /// Returns whether there is such a cycle.
+    pub fn exist(&self, budget: &Budget) -> Result<bool, StopReason> {
+        let mut is_found = false;
+        self.visit_components(usize::MAX, budget, |_| {
+            is_found = true;
+            Ok(0)
+        })?;
+        Ok(is_found)
+    }
+
+    /// Visits the components in which the run that takes all steps is fair and accepted, if they are fewer than
+    /// `max_distance` steps from an initial state. `visit` returns the new value of that limit.
+    fn visit_components(
+        &self,
+        mut max_distance: usize,
+        budget: &Budget,
+        mut visit: impl FnMut(&Scc) -> Result<usize, StopReason>,
+    ) -> Result<(), StopReason> {
+        let FairCycles { graph, fairness, pending, acceptance } = *self;
+        let has_strong = fairness.contains(&Fairness::Strong);
+        let mut node_of = vec![NONE; graph.len()];
+        let may_repeat = |&state: &u32| acceptance.may_repeat(state);
+        let mut regions: Vec<Vec<u32>> = vec![pending.states.iter().copied().filter(may_repeat).collect()];
+        while let Some(states) = regions.pop().filter(|_| max_distance > 0) {
+            states.iter().enumerate().for_each(|(node, &state)| node_of[state as usize] = node as u32);
+            let region = Region { graph, fairness, states: &states, node_of: &node_of };
+            let components = Components::find(&region, budget)?;
+            for nodes in nearest_first(&components) {
+                let nearest = nodes.iter().map(|&node| pending.ranks[states[node as usize] as usize]).min();
+                if max_distance <= pending.distance(nearest.unwrap_or(0)) {
+                    break;
+                }
+                let scc = Scc { region: &region, nodes, component_of: &components.component_of };
+                if !acceptance.accepts(&scc) || scc.starves_fair_action(budget)? {
+                    continue;
+                }
+                let avoided = if has_strong { scc.nodes_to_avoid(budget)? } else { Vec::new() };
+                if !avoided.contains(&true) {
+                    max_distance = visit(&scc)?;
+                    continue;
+                }
+                let remaining = nodes.iter().zip(avoided).filter(|(_, avoided)| !avoided);
+                regions.push(remaining.map(|(&node, _)| states[node as usize]).collect());
+            }
+            states.iter().for_each(|&state| node_of[state as usize] = NONE);
+        }
+        Ok(())
+    }
 }
 
 /// Iterates over the components of a region, ordered by their lowest node.

@@ -23,7 +23,7 @@ pub use fairness::Fairness;
 pub use graph::{Labels, StateGraph};
 pub use lasso::Lasso;
 pub use pending::Formula;
-pub use product::{AcceptedRun, Product};
+pub use product::{AcceptedRun, Factors, Product};
 pub use stuck::StuckStates;
 pub use vacuity::collect_evidence;
 

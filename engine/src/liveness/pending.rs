@@ -106,6 +106,12 @@ impl PendingStates {
         Ok(pending)
     }
 
+    /// Takes the result of a breadth-first search that has numbered the states by rank.
+    pub fn in_order(predecessors: Vec<u32>, level_ends: Vec<u32>) -> PendingStates {
+        let states: Vec<u32> = (0..predecessors.len() as u32).collect();
+        PendingStates { ranks: states.clone(), states, predecessors, level_ends }
+    }
+
     fn add(&mut self, state: u32, predecessor: u32) {
         let rank = &mut self.ranks[state as usize];
         if *rank == NONE {

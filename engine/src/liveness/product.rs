@@ -3,11 +3,13 @@
 //! A run takes no stuttering step, unless it stutters forever in a state in which no fair action is enabled.
 //! So the product has no stuttering steps, and such an end of a run is recognized when its node is expanded.
 
+use std::mem::take;
+
 use super::automaton::{Alphabet, Automaton, Moves};
-use super::fairness::{self, Acceptance, Fairness, MAX_LASSOS, Scc};
-use super::graph::{Labels, StateGraph};
+use super::fairness::{Acceptance, FairCycles, Fairness, Scc};
+use super::graph::StateGraph;
 use super::lasso::Lasso;
-use super::pending::{Formula, NONE, PendingStates};
+use super::pending::{NONE, PendingStates};
 use crate::budget::{Budget, StopReason};
 use crate::components::FilteredGraph;
 use crate::hashing::FastMap;
@@ -39,7 +41,7 @@ impl AcceptedRun {
     }
 }
 
-/// The node for all steps that the automaton cannot follow. They remain, because they enable fair actions.
+/// The target of the steps that lie on no accepted cycle. Those of fair actions remain, since they are enabled.
 const SINK: u32 = 0;
 
 /// Estimated memory use of a node, with that of the searches for components and cycles, and of a step.
@@ -48,148 +50,219 @@ const BYTES_PER_STEP: u64 = 12;
 /// The number of nodes between two checks of the memory.
 const NODES_PER_CHECK: usize = 1 << 16;
 
-/// The reachable pairs of an expanded state and a state of the automaton, numbered in breadth-first order.
-pub struct Product {
+/// A state of the graph and one of the automaton.
+#[derive(Clone, Copy)]
+struct Node {
+    state: u32,
+    automaton_state: u32,
+    /// The tree of the step by which it was reached first.
+    tree: u32,
+}
+
+/// The factors of a product.
+#[derive(Clone, Copy)]
+pub struct Factors<'a> {
+    pub graph: &'a StateGraph,
+    pub fairness: &'a [Fairness],
+    /// The number of initial states, which come first.
+    pub initial_count: u32,
+    pub alphabet: &'a Alphabet<'a>,
+    pub automaton: &'a Automaton,
+}
+
+/// The reachable nodes whose state is expanded, numbered in breadth-first order.
+pub struct Product<'a> {
+    factors: Factors<'a>,
+    nodes: Vec<Node>,
+    /// For each state of the automaton that was reached, the node of each state, or `SINK` if it has none.
+    numbers: Vec<Vec<u32>>,
+    predecessors: Vec<u32>,
+    /// For each distance from an initial node, the number of nodes within it.
+    level_ends: Vec<u32>,
+    /// The steps of the nodes that were expanded. Only a node whose automaton state is recurring has any.
     graph: StateGraph,
-    /// The state of the graph, and that of the automaton, of each node.
-    pairs: Vec<(u32, u32)>,
     /// The eventualities that each step postpones.
     postponed: Vec<u32>,
-    /// The number of initial nodes, with the sink.
-    initial_count: u32,
+    is_recurring: Vec<bool>,
+    is_universal: Vec<bool>,
     /// The first node at which an accepted fair run can stutter forever.
     stuttering: Option<u32>,
     /// Whether the automaton accepts every continuation of some path.
     pub has_bad_prefix: bool,
 }
 
-impl Product {
-    /// Builds the product. The first `initial_count` states of `graph` are the initial ones.
+/// Buffers that the expansions of all nodes share.
+#[derive(Default)]
+struct Scratch {
+    /// By state of the automaton and letter.
+    moves: FastMap<(u32, u64), Moves>,
+    targets: Vec<u32>,
+    trees: Vec<u32>,
+}
+
+impl<'a> Product<'a> {
+    /// Builds the product; with `stops_at_bad_prefix`, only until it has one.
     pub fn build(
-        graph: &StateGraph,
-        fairness: &[Fairness],
-        initial_count: u32,
-        (automaton, alphabet): (&Automaton, &Alphabet),
+        factors: Factors<'a>,
+        stops_at_bad_prefix: bool,
         budget: &Budget,
-    ) -> Result<Product, StopReason> {
+    ) -> Result<Product<'a>, StopReason> {
+        let automaton = factors.automaton;
         let mut product = Product {
-            graph: StateGraph::with_capacity(graph.len(), 0),
-            pairs: vec![(NONE, NONE)],
+            factors,
+            nodes: vec![Node { state: NONE, automaton_state: 0, tree: NONE }],
+            numbers: vec![Vec::new(); automaton.len()],
+            predecessors: vec![SINK],
+            level_ends: Vec::new(),
+            graph: StateGraph::with_capacity(factors.graph.len(), 0),
             postponed: Vec::new(),
-            initial_count: 0,
+            is_recurring: automaton.find_recurring(budget)?,
+            is_universal: (0..automaton.len() as u32).map(|state| automaton.is_universal(state)).collect(),
             stuttering: None,
             has_bad_prefix: false,
         };
-        product.graph.append(&[0], &[], &[], &[SINK]);
-        let mut nodes = NodeTable { graph, nodes: vec![Vec::new(); automaton.transitions.len()] };
-        for state in 0..initial_count {
-            nodes.find_or_add((state, 0), &mut product.pairs, budget)?;
+        product.graph.append(&[0], &[], &[], &[]);
+        for state in 0..factors.initial_count {
+            product
+                .find_or_add(Node { state, automaton_state: 0, tree: NONE }, product.nodes.len() as u32)?;
         }
-        product.initial_count = product.pairs.len() as u32;
-        let mut cache: FastMap<(u32, u64), Moves> = FastMap::default();
-        let is_universal: Vec<bool> =
-            (0..nodes.nodes.len()).map(|to| automaton.is_universal(to as u32)).collect();
-        let (mut targets, mut trees) = (Vec::new(), Vec::new());
-        while let Some(&(state, from)) = product.pairs.get(product.graph.len()) {
-            product.check_limits(budget)?;
-            let is_fair = |step| fairness[graph.tree(step) as usize] != Fairness::None;
-            let letter = alphabet.letter_of_state(graph, state);
-            let mut moves = &*cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
-            let mut step_letter = 0;
-            if moves.accepts_repetition && !graph.edges(state).any(is_fair) {
-                product.stuttering.get_or_insert(product.graph.len() as u32);
-            }
-            for step in graph.edges(state) {
-                let tree = graph.tree(step);
-                if alphabet.letter_of_step(tree) != step_letter {
-                    step_letter = alphabet.letter_of_step(tree);
-                    let letter = letter | step_letter;
-                    moves = cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
+        let mut scratch = Scratch::default();
+        while product.graph.len() < product.nodes.len() && !(stops_at_bad_prefix && product.has_bad_prefix) {
+            product.level_ends.push(product.nodes.len() as u32);
+            for number in product.graph.len()..product.nodes.len() {
+                if number % NODES_PER_CHECK == 0 {
+                    product.check_memory()?;
                 }
-                for &(to, postponed) in &moves.targets {
-                    targets.push(nodes.find_or_add((graph.target(step), to), &mut product.pairs, budget)?);
-                    product.postponed.push(postponed);
-                    product.has_bad_prefix |= is_universal[to as usize];
-                }
-                if moves.targets.is_empty() && is_fair(step) {
-                    targets.push(SINK);
-                    product.postponed.push(u32::MAX);
-                }
-                trees.resize(targets.len(), tree);
+                budget.tick(1)?;
+                product.expand(number as u32, &mut scratch)?;
             }
-            if !product.graph.append(&[targets.len() as u32], &targets, &trees, &[]) {
-                return Err(StopReason::Memory);
-            }
-            targets.clear();
-            trees.clear();
         }
         Ok(product)
     }
 
-    /// Counts a node. Now and then, checks that the vectors can double, and that the later searches fit.
-    fn check_limits(&self, budget: &Budget) -> Result<(), StopReason> {
-        if self.graph.len() % NODES_PER_CHECK == 0 {
-            let bytes =
-                BYTES_PER_NODE * self.pairs.len() as u64 + 2 * BYTES_PER_STEP * self.postponed.len() as u64;
-            if self.pairs.len() > (NONE / 2) as usize || !can_map(bytes) {
-                return Err(StopReason::Memory);
+    /// Adds the successors of the next node, and its steps.
+    fn expand(&mut self, number: u32, scratch: &mut Scratch) -> Result<(), StopReason> {
+        let Factors { graph, fairness, alphabet, automaton, .. } = self.factors;
+        let Scratch { moves: cache, targets, trees } = scratch;
+        let Node { state, automaton_state: from, .. } = self.nodes[number as usize];
+        let is_fair = |step| fairness[graph.tree(step) as usize] != Fairness::None;
+        let letter = alphabet.letter_of_state(graph, state);
+        let mut moves = &*cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
+        if moves.accepts_repetition && !graph.edges(state).any(is_fair) {
+            self.stuttering.get_or_insert(number);
+        }
+        let (is_recurring, mut step_letter) = (self.is_recurring[from as usize], 0);
+        for step in graph.edges(state) {
+            let tree = graph.tree(step);
+            if alphabet.letter_of_step(tree) != step_letter {
+                step_letter = alphabet.letter_of_step(tree);
+                let letter = letter | step_letter;
+                moves = cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
+            }
+            for &(to, postponed) in &moves.targets {
+                self.has_bad_prefix |= self.is_universal[to as usize];
+                let target =
+                    self.find_or_add(Node { state: graph.target(step), automaton_state: to, tree }, number)?;
+                if is_recurring && self.is_recurring[to as usize] {
+                    targets.push(target);
+                    trees.push(tree);
+                    self.postponed.push(postponed);
+                }
+            }
+            if is_recurring && trees.last() != Some(&tree) && is_fair(step) {
+                targets.push(SINK);
+                trees.push(tree);
+                self.postponed.push(u32::MAX);
             }
         }
-        budget.tick(1)
+        let fits = self.graph.append(&[targets.len() as u32], targets, trees, &[]);
+        targets.clear();
+        trees.clear();
+        if fits { Ok(()) } else { Err(StopReason::Memory) }
+    }
+
+    /// Returns the number of a node, and adds it if it is new. An unexpanded state gets the sink.
+    #[inline]
+    fn find_or_add(&mut self, node: Node, predecessor: u32) -> Result<u32, StopReason> {
+        let (graph, numbers) = (self.factors.graph, &mut self.numbers[node.automaton_state as usize]);
+        if numbers.is_empty() {
+            if !can_map(4 * graph.len() as u64) {
+                return Err(StopReason::Memory);
+            }
+            *numbers = vec![SINK; graph.len()];
+        }
+        let number = &mut numbers[node.state as usize];
+        if *number == SINK && !graph.is_unexpanded(node.state) {
+            *number = self.nodes.len() as u32;
+            self.nodes.push(node);
+            self.predecessors.push(predecessor);
+        }
+        Ok(*number)
+    }
+
+    /// Checks that the vectors can double, and that the later searches fit.
+    fn check_memory(&self) -> Result<(), StopReason> {
+        let bytes =
+            BYTES_PER_NODE * self.nodes.len() as u64 + 2 * BYTES_PER_STEP * self.postponed.len() as u64;
+        if self.nodes.len() < (NONE / 2) as usize && can_map(bytes) {
+            Ok(())
+        } else {
+            Err(StopReason::Memory)
+        }
+    }
+
+    /// Ends the construction, and returns its shortest paths.
+    fn take_paths(&mut self) -> PendingStates {
+        self.numbers.clear();
+        PendingStates::in_order(take(&mut self.predecessors), take(&mut self.level_ends))
+    }
+
+    fn fair_cycles(&'a self, pending: &'a PendingStates) -> FairCycles<'a, Self> {
+        FairCycles { graph: &self.graph, fairness: self.factors.fairness, pending, acceptance: self }
     }
 
     /// Returns a short fair run that the automaton accepts, or `None` if there is none.
-    pub fn find_accepted_run(
-        &self,
-        fairness: &[Fairness],
-        budget: &Budget,
-    ) -> Result<Option<AcceptedRun>, StopReason> {
-        Ok(self.find_lasso(fairness, MAX_LASSOS, budget)?.map(|lasso| self.project(&lasso)))
-    }
-
-    fn find_lasso(
-        &self,
-        fairness: &[Fairness],
-        max_lassos: usize,
-        budget: &Budget,
-    ) -> Result<Option<Lasso>, StopReason> {
-        let mut no_goal = Labels::default();
-        self.pairs.iter().for_each(|_| no_goal.push(0));
-        let levels = [self.initial_count];
-        let reached = PendingStates::find(&self.graph, &levels, Formula::Eventually, &no_goal, budget)?;
-        let stuttering = self.stuttering.map(|node| {
-            let rank = reached.ranks[node as usize];
-            Lasso { stem: reached.path(rank), cycle: Vec::new(), length: reached.distance(rank) }
+    pub fn find_accepted_run(mut self, budget: &Budget) -> Result<Option<AcceptedRun>, StopReason> {
+        let paths = self.take_paths();
+        let stuttering = self.stuttering.map(|node| Lasso {
+            stem: paths.path(node),
+            cycle: Vec::new(),
+            length: paths.distance(node),
         });
-        fairness::find_fair_lasso(&self.graph, fairness, &reached, self, stuttering, max_lassos, budget)
+        Ok(self.fair_cycles(&paths).find_lasso(stuttering, budget)?.map(|lasso| self.project(&lasso)))
     }
 
-    /// Returns whether the automaton accepts some fair run. It is faster than finding a short one.
-    pub fn has_accepted_run(&self, fairness: &[Fairness], budget: &Budget) -> Result<bool, StopReason> {
-        Ok(self.stuttering.is_some() || self.find_lasso(fairness, 0, budget)?.is_some())
+    /// Returns whether the automaton accepts some fair run.
+    pub fn has_accepted_run(mut self, budget: &Budget) -> Result<bool, StopReason> {
+        let paths = self.take_paths();
+        Ok(self.stuttering.is_some() || self.fair_cycles(&paths).exist(budget)?)
     }
 
     /// Returns the run of the state graph that a lasso of the product stands for.
     fn project(&self, lasso: &Lasso) -> AcceptedRun {
-        let graph = &self.graph;
-        let describe = |step: u32| (graph.tree(step), self.pairs[graph.target(step) as usize].0);
-        let connect = |nodes: &[u32]| {
-            let step = graph.edges(nodes[0]).find(|&step| graph.target(step) == nodes[1]);
-            describe(step.expect("a stem is a path"))
-        };
+        let node = |number: u32| self.nodes[number as usize];
+        let describe = |&step: &u32| (self.graph.tree(step), node(self.graph.target(step)).state);
         let mut run = AcceptedRun {
-            start: self.pairs[lasso.stem[0] as usize].0,
-            stem: lasso.stem.windows(2).map(connect).collect(),
-            cycle: lasso.cycle.iter().map(|&step| describe(step)).collect(),
+            start: node(lasso.stem[0]).state,
+            stem: lasso.stem[1..].iter().map(|&number| (node(number).tree, node(number).state)).collect(),
+            cycle: lasso.cycle.iter().map(describe).collect(),
         };
         run.shorten();
         run
     }
 }
 
-impl Acceptance for Product {
+impl Acceptance for Product<'_> {
+    fn may_repeat(&self, node: u32) -> bool {
+        !self.graph.edges(node).is_empty()
+    }
+
     fn accepts(&self, scc: &Scc) -> bool {
-        scc.internal_steps().fold(u32::MAX, |pending, step| pending & self.postponed_by(step)) == 0
+        let mut pending = u32::MAX;
+        scc.internal_steps().any(|step| {
+            pending &= self.postponed_by(step);
+            pending == 0
+        })
     }
 
     fn pending_at(&self, _: u32) -> u32 {
@@ -198,37 +271,5 @@ impl Acceptance for Product {
 
     fn postponed_by(&self, step: u32) -> u32 {
         self.postponed[step as usize]
-    }
-}
-
-/// The node of each pair.
-struct NodeTable<'a> {
-    graph: &'a StateGraph,
-    /// For each state of the automaton that was reached, the node of each state, or `SINK` if it has none.
-    nodes: Vec<Vec<u32>>,
-}
-
-impl NodeTable<'_> {
-    /// Returns the node of a pair, and appends a new one to `pairs`. An unexpanded state gets the sink.
-    #[inline]
-    fn find_or_add(
-        &mut self,
-        pair: (u32, u32),
-        pairs: &mut Vec<(u32, u32)>,
-        budget: &Budget,
-    ) -> Result<u32, StopReason> {
-        let (state, nodes) = (pair.0, &mut self.nodes[pair.1 as usize]);
-        if nodes.is_empty() {
-            budget.check()?;
-            if !can_map(4 * self.graph.len() as u64) {
-                return Err(StopReason::Memory);
-            }
-            *nodes = vec![SINK; self.graph.len()];
-        }
-        if nodes[state as usize] == SINK && !self.graph.is_unexpanded(state) {
-            nodes[state as usize] = pairs.len() as u32;
-            pairs.push(pair);
-        }
-        Ok(nodes[state as usize])
     }
 }

@@ -3,7 +3,9 @@
 use pyo3::prelude::*;
 
 use crate::budget::{Budget, StopReason};
-use crate::liveness::{AcceptedRun, Alphabet, Automaton, Fairness, Labels, Product, StateGraph, Transition};
+use crate::liveness::{
+    AcceptedRun, Alphabet, Automaton, Factors, Fairness, Labels, Product, StateGraph, Transition,
+};
 
 /// The fields of the `Transition`s of each state.
 type TransitionTable = Vec<Vec<(u64, u64, u32, u32)>>;
@@ -15,6 +17,8 @@ pub struct FormulaQuestion {
     violations: TransitionTable,
     /// The automaton of the runs that meet its premise; `None` if these are not of interest.
     witnesses: Option<TransitionTable>,
+    /// Whether no bound has cut the search, so that every path starts a fair run.
+    is_complete: bool,
     /// The proposition and the tree of each state predicate.
     predicates: Vec<(u64, u32)>,
     /// As in `Alphabet`.
@@ -41,18 +45,19 @@ impl FormulaQuestion {
     ) -> Result<Option<AcceptedRun>, StopReason> {
         let predicates = self.predicates.iter().map(|&(proposition, _)| proposition).zip(labels).collect();
         let alphabet = Alphabet { predicates, enabled: &self.enabled, taken: &self.taken };
-        let build_product =
-            |table| Product::build(graph, fairness, initial_count, (&to_automaton(table), &alphabet), budget);
-        let product = build_product(&self.violations)?;
-        if let Some(run) = product.find_accepted_run(fairness, budget)? {
+        let automaton = &to_automaton(&self.violations);
+        let factors = Factors { graph, fairness, initial_count, alphabet: &alphabet, automaton };
+        let product = Product::build(factors, false, budget)?;
+        let has_bad_prefix = product.has_bad_prefix;
+        if let Some(run) = product.find_accepted_run(budget)? {
             return Ok(Some(run));
         }
-        let has_bad_prefix = product.has_bad_prefix;
-        drop(product);
         let (has_witness, has_trigger) = match &self.witnesses {
             Some(table) => {
-                let product = build_product(table)?;
-                (product.has_accepted_run(fairness, budget)?, product.has_bad_prefix)
+                let automaton = &to_automaton(table);
+                let product = Product::build(Factors { automaton, ..factors }, self.is_complete, budget)?;
+                let has_trigger = product.has_bad_prefix;
+                ((has_trigger && self.is_complete) || product.has_accepted_run(budget)?, has_trigger)
             }
             None => (true, true),
         };

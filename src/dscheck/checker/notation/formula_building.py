@@ -5,14 +5,15 @@ from __future__ import annotations
 import ast
 import inspect
 import textwrap
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
+from types import CodeType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from dscheck.checker.notation.conditions import describe_value, to_bool
 from dscheck.checker.notation.formulas import BOOLEAN_ADVICE, Condition, Formula, FormulaScope
 from dscheck.checker.notation.properties import ReadOnly
-from dscheck.checker.notation.run import Disabled, running
+from dscheck.checker.notation.run import Collection, Disabled, Place, running
 from dscheck.common.errors import ModelError, call_model_method, user_code
 
 if TYPE_CHECKING:
@@ -29,26 +30,23 @@ class _FormulaRun(FormulaScope, ReadOnly):
         super().__init__(model, str(declared))
         self.property = str(declared)
 
-    def _reject_read(self, subject: object) -> NoReturn:
+    def _reject_read(self, *args: Any, **_: Any) -> NoReturn:
+        subject = args[0] if isinstance(args[0], Place | Collection) else "the messages in flight"
         raise ModelError(
             f"{self.property} reads {subject} outside a lambda, but a @temporal method runs once, in no "
             "state; write each condition as `lambda: ...`, and implies(lambda: ..., ...) for an `if`"
         )
 
-    def _read_variable(self, variable: object, *_: Any, **__: Any) -> NoReturn:
-        self._reject_read(variable)
-
-    def _read_network(self, *_: Any, **__: Any) -> NoReturn:
-        self._reject_read("the messages in flight")
-
-    read = view = contains = size = members = _read_variable
-    is_in_flight = count_in_flight = list_in_flight = _read_network
+    read = view = contains = size = members = is_in_flight = count_in_flight = list_in_flight = _reject_read
 
 
 def build_formula(declared: Declared, model: Model, args: Sequence[Any]) -> Formula:
     """Run a @temporal method, and return its formula."""
-    for line in _find_functions_as_booleans(declared.function, type(model)):
-        raise ModelError(f"{declared}, line {line}: a function is used as True or False; {BOOLEAN_ADVICE}")
+    for line, member in _find_functions_as_booleans(inspect.unwrap(declared.function).__code__):
+        if not member or inspect.isfunction(getattr(type(model), member, None)):
+            raise ModelError(
+                f"{declared}, line {line}: a function is used as True or False; {BOOLEAN_ADVICE}"
+            )
     try:
         with model.layout.lock, user_code(declared), running(_FormulaRun(model, declared)) as run:
             result = declared.call(model, *args)
@@ -74,32 +72,32 @@ def evaluate_condition(declared: Declared, condition: Condition) -> bool:
 
 
 @lru_cache(maxsize=16)
-def _find_functions_as_booleans(method: Callable[..., Any], cls: type) -> tuple[int, ...]:
-    """Return the lines where Python would take a condition for True, as in `self.ready and eventually(...)`.
+def _find_functions_as_booleans(method: CodeType) -> list[tuple[int, str]]:
+    """Return where Python may take a function for True, as in `self.ready and eventually(...)`.
 
-    No run can notice this, because a function has no `__bool__`.
+    No run can notice this, because a function has no `__bool__`. Each entry is a line, with the member of
+    `self` that may be a method, or "" for a local function.
     """
     try:
         lines, first = inspect.getsourcelines(method)
         tree = ast.parse(textwrap.dedent("".join(lines)))
     except (OSError, SyntaxError):
-        return ()
+        return []
     local_functions = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
     for node in ast.walk(tree):
         match node:
             case ast.Assign(targets=[ast.Name(id=name)], value=ast.Lambda()):
                 local_functions.add(name)
-
-    def is_function(node: ast.expr) -> bool:
-        match node:
-            case ast.Attribute(value=ast.Name(id="self"), attr=name):
-                return inspect.isfunction(getattr(cls, name, None))
-            case ast.Name(id=name):
-                return name in local_functions
-        return isinstance(node, ast.Lambda)
-
-    tested = (operand for node in ast.walk(tree) for operand in _list_tested(node))
-    return tuple(first + operand.lineno - 1 for operand in tested if is_function(operand))
+    found = []
+    for tested in (operand for node in ast.walk(tree) for operand in _list_tested(node)):
+        match tested:
+            case ast.Attribute(value=ast.Name(id="self"), attr=member):
+                found.append((first + tested.lineno - 1, member))
+            case ast.Name(id=name) if name in local_functions:
+                found.append((first + tested.lineno - 1, ""))
+            case ast.Lambda():
+                found.append((first + tested.lineno - 1, ""))
+    return found
 
 
 def _list_tested(node: ast.AST) -> Iterator[ast.expr]:

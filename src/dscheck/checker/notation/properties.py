@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeVar, cast, overload
 
 from dscheck.checker.notation.closures import needs_arguments
 from dscheck.checker.notation.conditions import describe_value, to_bool
@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 Property = TypeVar("Property", bound=Callable[..., bool])
+Method = TypeVar("Method", bound=Callable[Concatenate[Any, ...], bool])
+"""A property, as opposed to a condition of a formula, which has no parameter."""
 Response = TypeVar("Response", bound=Callable[..., tuple[bool, bool]])
 Temporal = TypeVar("Temporal", bound=Callable[..., Formula | bool])
 Abstraction = TypeVar("Abstraction", bound=Callable[..., None])
@@ -64,9 +66,9 @@ def temporal(function: Temporal) -> Temporal:
 
 
 @overload
-def always(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+def always(function: Method) -> Method: ...
 @overload
-def always(function: Property) -> Property: ...
+def always(function: Operand) -> Formula: ...
 def always(function: Any) -> Any:
     """Mark an invariant: it must return True in every reachable state, for all its arguments. (TLA+: [].)
 
@@ -132,9 +134,9 @@ def recoverable(function: Property) -> Property:
 
 
 @overload
-def eventually(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+def eventually(function: Method) -> Method: ...
 @overload
-def eventually(function: Property) -> Property: ...
+def eventually(function: Operand) -> Formula: ...
 def eventually(function: Any) -> Any:
     """Mark a liveness property: every fair run reaches a state where it holds. (TLA+: <>.)
 
@@ -163,9 +165,9 @@ def leads_to(function: Any, goal: Any = None) -> Any:
 
 
 @overload
-def always_eventually(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+def always_eventually(function: Method) -> Method: ...
 @overload
-def always_eventually(function: Property) -> Property: ...
+def always_eventually(function: Operand) -> Formula: ...
 def always_eventually(function: Any) -> Any:
     """Mark a liveness property: in every fair run, it holds infinitely often. (TLA+: []<>.)
 
@@ -177,9 +179,9 @@ def always_eventually(function: Any) -> Any:
 
 
 @overload
-def eventually_always(function: Operand) -> Formula: ...  # type: ignore[overload-overlap]
+def eventually_always(function: Method) -> Method: ...
 @overload
-def eventually_always(function: Property) -> Property: ...
+def eventually_always(function: Operand) -> Formula: ...
 def eventually_always(function: Any) -> Any:
     """Mark a liveness property: in every fair run, it holds forever from some point on. (TLA+: <>[].)
 

@@ -29,6 +29,8 @@ class FormulaQuestion:
     violations: Automaton
     witnesses: Automaton | None
     """Accepts the runs that meet the formula's premise. None if every run does, and there surely is one."""
+    is_complete: bool
+    """Whether no @bound has cut the search, so that every path starts a fair run."""
     predicates: list[tuple[int, int]]
     """The proposition and the tree of each condition."""
     enabled: list[int]
@@ -113,7 +115,7 @@ def build_question(system: System, tree: int, *, bounded: bool) -> FormulaQuesti
             for step in find_matching_trees(system, atom):
                 by_tree[step] |= proposition
     return FormulaQuestion(
-        violations, witnesses, predicates, tests.get("enabled", []), tests.get("taken", [])
+        violations, witnesses, not bounded, predicates, tests.get("enabled", []), tests.get("taken", [])
     )
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import inspect
 import linecache
+import re
 import sys
 import textwrap
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -25,6 +26,7 @@ from dscheck.checker.traces.finding import Bindings, Reason
 from dscheck.common.errors import ControlFlow
 
 MAX_LISTED_VALUES = 12
+_VARIABLE_OR_STRING = re.compile(r"""(?<![\w.])\w+\b(?!=[^=])|"[^"]*"|'[^']*'""")
 
 
 def explain(function: Callable[..., Any], *args: Any) -> tuple[Reason, ...]:
@@ -56,28 +58,38 @@ def explain_guard(frame: FrameType, line: int) -> tuple[Reason, ...]:
 
 
 def describe_condition(function: Callable[[], Any]) -> str:
-    """Return the body of a lambda, or else the name of a function."""
+    """Return the body of a lambda, in which nodes have their names, or else the name of a function."""
     if (body := _find_lambda_body(function)) is not None:
-        return " ".join((ast.get_source_segment(*body) or ast.unparse(body[1])).split())
+        text = " ".join((ast.get_source_segment(*body) or ast.unparse(body[1])).split())
+        return _name_nodes(function, text)
     name = getattr(function, "__name__", type(function).__name__)
     return f"the lambda in line {function.__code__.co_firstlineno}" if name == "<lambda>" else name
 
 
 def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindings:
-    """Return the nodes that a condition captures, and the operands that give it this value in the state."""
-    captured = list_captured(function)
-    values = {name: format_value(node) for name, node in captured.items() if isinstance(node, Node)}
+    """Return the operands that give a condition this value in the state that the model currently reads."""
     reasons: Iterable[Reason] = ()
     with suppress(Exception):  # as in `explain`
         if (found := _find_lambda_body(function)) is not None:
             source, body = found
-            defaults = {name: one.default for name, one in inspect.signature(function).parameters.items()}
-            explainer = _Explainer(source, {**function.__globals__, **captured, **defaults})
+            explainer = _Explainer(source, {**function.__globals__, **_list_bound(function)})
             reasons = list(explainer.explain_true(body, body) if value else explainer.explain_false(body))
         elif not value:
             reasons = explain(function)
-    values.update(pair for reason in reasons for pair in reason.values)
-    return tuple(values.items())[:MAX_LISTED_VALUES]
+    values = {_name_nodes(function, text): shown for reason in reasons for text, shown in reason.values}
+    return tuple((text, shown) for text, shown in values.items() if text != shown)[:MAX_LISTED_VALUES]
+
+
+def _list_bound(function: Callable[[], Any]) -> dict[str, Any]:
+    """Return the enclosing variables and the default arguments of a function."""
+    parameters = inspect.signature(function).parameters if inspect.isfunction(function) else {}
+    return list_captured(function) | {name: parameter.default for name, parameter in parameters.items()}
+
+
+def _name_nodes(function: Callable[[], Any], text: str) -> str:
+    """Replace the variables that are bound to nodes in a part of a function: `j.done` becomes `j1.done`."""
+    nodes = {name: node.name for name, node in _list_bound(function).items() if isinstance(node, Node)}
+    return _VARIABLE_OR_STRING.sub(lambda match: nodes.get(match[0], match[0]), text)
 
 
 def _find_lambda_body(function: Callable[[], Any]) -> tuple[str, ast.expr] | None:
