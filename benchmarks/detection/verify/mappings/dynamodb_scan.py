@@ -5,7 +5,7 @@ OUTCOMES = {"ProvisionedThroughputExceededException": "fail", "TimeoutError": "u
 
 @mapping(records="Items")
 def dynamodb_scan(item):
-    row = {name: next(iter(attribute.values())) for name, attribute in item.items()}
+    row = {name: item[name].get("S", item[name].get("N")) for name in item}
     common = {"key": row["itemKey"], "process": row["workerId"], "invoked": row["sentAt"]}
     common |= {"returned": row["receivedAt"], "outcome": OUTCOMES.get(row.get("errorCode"), "ok")}
     if "conditionExpression" in row:

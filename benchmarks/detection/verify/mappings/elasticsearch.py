@@ -1,7 +1,7 @@
 from dscheck import Op, mapping
 
 
-@mapping(records="hits.hits", duration_unit="ns")
+@mapping(records="hits.hits", duration_unit="ns", ignore=["took"])
 def to_operation(r):
     event, labels = r["_source"]["event"], r["_source"]["labels"]
     call = {"value": labels.get("value"), "process": r["_source"]["client"]["id"], "key": labels["key"]}
