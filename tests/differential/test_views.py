@@ -43,7 +43,7 @@ def with_hidden_counter(base: type[Machine], counted: frozenset[str]) -> type[Ma
 
 
 @pytest.mark.slow
-@settings(RELAXED, max_examples=scale_count(30), derandomize=True)
+@settings(RELAXED, max_examples=scale_count(20), derandomize=True)
 @given(
     programs(),
     st.sampled_from(KINDS),

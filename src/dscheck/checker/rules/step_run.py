@@ -87,6 +87,7 @@ class StepRun(ReadOnlyRun):
         count = self.earlier.observation_count
         with running(self.earlier):
             result = detach(function())
+        self.has_copies |= self.earlier.has_copies
         if (code := getattr(function, "__code__", None)) and not self.before_reads.get(code):
             self.before_reads[code] = self.earlier.observation_count > count
         return result
