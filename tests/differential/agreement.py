@@ -68,6 +68,11 @@ def check_trace(model: Model, result: Result) -> None:
     assert replayed.finding == result.finding
 
 
+def unless_vacuous(verdict: Verdict, result: Result) -> Verdict:
+    """Return the oracle's verdict, which does not know that a search of vacuous properties is undecided."""
+    return Verdict.UNDECIDED if verdict is Verdict.HOLDS and result.is_vacuous else verdict
+
+
 def check_coverage(
     expected: OracleResult, result: Result, liveness: set[Verdict], is_monitored: bool
 ) -> None:
@@ -77,7 +82,7 @@ def check_coverage(
     assert {goal.name for goal in result.goals if goal.reached} == expected.reached
     missed = bool(result.unreached) and result.stop == "exhausted"
     holds = Verdict.HOLDS if expected.states and Verdict.UNDECIDED not in liveness else Verdict.UNDECIDED
-    assert result.verdict is (Verdict.VIOLATED if missed or not is_live else holds)
+    assert result.verdict is (Verdict.VIOLATED if missed or not is_live else unless_vacuous(holds, result))
     if is_monitored:
         # The oracle keeps the whole history, so it distinguishes more states, and finds some later.
         assert len(result.levels) <= len(expected.levels)

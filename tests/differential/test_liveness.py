@@ -9,7 +9,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from differential.agreement import check_trace
+from differential.agreement import check_trace, unless_vacuous
 from differential.cells import Cell, Digit, Ping, Pong
 from differential.machine import Machine, Program, build
 from differential.strategies import NEVER, conditions, programs, terms
@@ -89,7 +89,7 @@ def test_engines_and_oracle_agree(
     graph = build_graph(instance, depth)
     assert len(graph.states) == result.states + result.pruned
     [declared] = instance.declared(kind)
-    assert result.verdict is verdict(graph, instance, declared)
+    assert result.verdict is unless_vacuous(verdict(graph, instance, declared), result)
     for direct in ("on", "off"):
         forced = explore(model(), direct=direct, **limits)  # type: ignore[arg-type]
         assert (forced.verdict, forced.stuck, forced.levels) == (result.verdict, result.stuck, result.levels)

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from differential.agreement import check_trace, without_measurements
+from differential.agreement import check_trace, unless_vacuous, without_measurements
 from differential.cells import Cell, Digit
 from differential.machine import Machine, Program
 from differential.strategies import NEVER, conditions, programs, terms
@@ -67,7 +67,7 @@ def test_engine_and_oracle_agree(
     assert result.states == search(model()).states
     instance = model()
     [declared] = instance.declared(kind)
-    assert result.verdict is verdict(build_graph(instance, None), instance, declared)
+    assert result.verdict is unless_vacuous(verdict(build_graph(instance, None), instance, declared), result)
     if result.verdict is Verdict.VIOLATED:
         check_trace(model(), result)
     assert without_measurements(explore(model(), audit="all", workers=3, **limits)) == without_measurements(

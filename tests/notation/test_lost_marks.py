@@ -137,6 +137,7 @@ AMBIGUOUS = {
     "conditional": (indent(FEW + "if True:\n" + indent(FEW.replace("2", "3"))), "has the same name"),
     "not after the class": ("SIZE = 2\n" + FEW, "is in no class"),
     "not written as a method": (FEW.replace("self", "model"), "outside of Gate"),
+    "beside one that is used": (FEW + FEW.replace("few", "any").replace("2", "3") + "Gate.ok = any\n", "few"),
     "with another decorator": ("@logged\n" + FEW, "outside of Gate"),
 }
 

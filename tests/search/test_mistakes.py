@@ -183,12 +183,18 @@ def test_a_mistake_in_a_condition(condition: str, warning: str, tmp_path: Path) 
         ("s.ready == True", "", "`s.ready == True` has no effect"),
         ("ready = True", "", "`ready = ...` sets a local name that is never read"),
         ("s.leads", "", "add () to call it"),
+        ("s.log + [1]", "", "assign the result to `s.log`"),
+        (
+            "",
+            "@always\ndef few(self):\n  for s in self.servers:\n    s.leads()\n    return True",
+            "first item",
+        ),
         ("s.log.clear", "", "add () to call it"),
         ("Vote(answer='no')", "", "pass it to send(...)"),
         ("s.marks.union(s.marks)", "", "assign the result to `s.marks`"),
         ("match s.role:\n    case 'leader' | 'Follower': pass", "", "`'Follower'`"),
         ("", "def few(self):\n    return not self.first.ready", "is @always or another decorator missing?"),
-        ("", "def stop(self, s):\n    s.phase = 'idle'", "is @action or @receive missing?"),
+        ("", "def stop(self, s: Server):\n    s.phase = 'idle'", "is @action or @receive missing?"),
         ("", "def set_up(self): ...", "should it override `setup`?"),
         (
             "",
@@ -214,11 +220,26 @@ def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path:
         ("", "[p for p in s.peers if p.ready] and sorted(s.peers, key=Server.leads)"),
         ("name = s.friend or 'nobody'\ns.phase = str(name)", "[e for p in s.peers for e in p.log]"),
         ("if s.leads: s.leads()", "any(s == 'x' for s in ['x'])"),
+        ("if s.ready: s.role = 'error'", "s.role != 'error'"),
         ("ready = True\ns.ready = ready", "s.marks == set()"),
     ],
 )
 def test_correct_code_gets_no_warning(step: str, condition: str, tmp_path: Path) -> None:
     assert check(write(tmp_path, step, condition)).mistakes == ()
+
+
+@pytest.mark.parametrize(
+    ("condition", "helper"),
+    [
+        ("any(getattr(self, 'check_' + name)() for name in 'a')", "def check_a(self): return 1 < 2"),
+        ("1", "def is_at(self, phase): return self.first.phase == phase"),
+        ("1", "def _is_done(self): return self.first.phase == 'done'"),
+    ],
+)
+def test_a_helper_that_is_no_forgotten_property_gets_no_warning(
+    condition: str, helper: str, tmp_path: Path
+) -> None:
+    assert check(write(tmp_path, condition=condition, members=helper)).mistakes == ()
 
 
 def test_annotations_that_cannot_be_tested_are_ignored(tmp_path: Path) -> None:

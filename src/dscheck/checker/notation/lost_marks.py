@@ -129,7 +129,11 @@ def _find_in_file(
         if isinstance(scope, ast.FunctionDef) and source.definitions[scope] in own:
             lost = LostMark(f"{subject} inside of the method {scope.name}; indent it less", is_plain)
         elif previous in own:
-            is_certain = is_plain and _is_misindented(node, source, classes[0])
+            is_certain = (
+                is_plain
+                and _is_misindented(node, source, classes[0])
+                and not _has_shared_marks(source, namespace)
+            )
             lost = LostMark(f"{subject}, but is outside of {own[previous].__name__}; indent it", is_certain)
         elif scope is source.tree and _is_stray_global(node, previous, namespace, root):
             lost = LostMark(f"{subject}, but is in no class; move it into the model", False)
@@ -143,6 +147,11 @@ def _is_misindented(node: ast.FunctionDef, source: SourceFile, model: type) -> b
     """Return whether a function after a class cannot be meant for another file, or for a later cell."""
     is_own_file = source.name == getattr(sys.modules.get(model.__module__), "__file__", None)
     return is_own_file and [parameter.arg for parameter in node.args.args[:1]] == ["self"]
+
+
+def _has_shared_marks(source: SourceFile, namespace: dict[str, Any]) -> bool:
+    """Return whether a module uses one of its marked functions, so that it may offer the others too."""
+    return any(mark_of(namespace.get(name)) for name in iter_used_names(source.tree, attributes=False))
 
 
 def _find_kind(decorator: ast.expr, namespace: dict[str, Any]) -> str:

@@ -77,6 +77,8 @@ def _explain_vacuity(system: System, checked: CheckedProperty) -> str:
         return "its trigger (the first condition) never holds"
     if _reads_state(system, trees) or any(_tests_steps(system.instances[tree]) for tree in trees):
         return ""
+    if checked.kind == "every_step" and not any(system.rules.footprints(tree) for tree in trees):
+        return "no step was taken"
     is_mapping = checked.kind == "refines"
     return "all states map to the same abstract state" if is_mapping else "it reads no variable"
 

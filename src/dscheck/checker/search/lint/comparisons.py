@@ -15,7 +15,7 @@ from types import NoneType
 from typing import TYPE_CHECKING, Any, Literal, get_args, get_origin
 
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.source import list_files, read_source
+from dscheck.checker.notation.source import SourceFile, list_files, read_source
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.fifo import Queue
@@ -85,7 +85,8 @@ class Comparisons:
             return
         compared = f"{quote(subject)} is compared with {quote(other)}"
         if _excludes(annotation, value) or _has_other_class(annotation, other, method.infer(other)):
-            yield method.warn(other, f"{compared}, which {format_annotation(annotation)} excludes")
+            if (name, ast.dump(other)) not in self._assigned:  # as by a mutant
+                yield method.warn(other, f"{compared}, which {format_annotation(annotation)} excludes")
         elif isinstance(other, ast.Constant) and type(value) is str and value:
             is_state = name in self._variables or self._is_field(method, subject)
             is_listed = any(get_origin(one) is Literal for one in list_alternatives(annotation))
@@ -110,12 +111,23 @@ class Comparisons:
         return self._is_complete or self._reached <= self._mentioned  # otherwise strings are computed
 
     @cached_property
-    def _mentioned(self) -> set[str]:
-        """The strings in the model's files and parameters, except in comparisons, and their words."""
+    def _sources(self) -> list[SourceFile]:
         bases = (base for cls in self._classes for base in cls.__mro__)
         own = (cls for cls in bases if not cls.__module__.startswith(("dscheck.checker.", "builtins")))
-        sources = filter(None, map(read_source, {file for cls in own for file in list_files(cls)}))
-        strings = {text for source in sources for text in _iter_produced_strings(source.tree)}
+        return list(filter(None, map(read_source, {file for cls in own for file in list_files(cls)})))
+
+    @cached_property
+    def _assigned(self) -> set[tuple[str, str]]:
+        """The attribute and the dumped expression of each assignment in the model's files."""
+        nodes = (node for source in self._sources for node in ast.walk(source.tree))
+        assignments = (node for node in nodes if isinstance(node, ast.Assign))
+        pairs = ((_find_attribute(node.targets[0]), ast.dump(node.value)) for node in assignments)
+        return {(name, value) for name, value in pairs if name}
+
+    @cached_property
+    def _mentioned(self) -> set[str]:
+        """The strings in the model's files and parameters, except in comparisons, and their words."""
+        strings = {text for source in self._sources for text in _iter_produced_strings(source.tree)}
         strings.update(_iter_strings(tuple(self._system.model.params.values()), set()))
         return strings | {word for text in strings for word in text.split()}
 

@@ -31,8 +31,10 @@ def check_conditions(method: Method) -> Iterator[str]:
 def _check_loops(method: Method) -> Iterator[str]:
     for node in method.nodes:
         match node:
-            case ast.For(body=[ast.Return(value=ast.expr() as value) as first]) if is_boolean(value):
-                yield method.warn(first, "the loop returns at its first item; write all(...) or any(...)")
+            case ast.For(body=[*_, ast.Return(value=ast.expr() as value) as last]):
+                is_condition = is_boolean(value) or isinstance(method.find_global(value), bool)
+                if is_condition and not any(isinstance(inner, ast.Continue) for inner in ast.walk(node)):
+                    yield method.warn(last, "the loop returns at its first item; write all(...) or any(...)")
 
 
 def _iter_conditions(method: Method) -> Iterator[ast.expr]:

@@ -30,7 +30,7 @@ def check_statements(method: Method) -> Iterator[str]:
             case ast.Expr(value=value) if advice := _advise_on_dropped(method, value):
                 yield method.warn(node, f"{quote(value)} has no effect; {advice}")
             case ast.Assign(targets=[ast.Name(id=name)]) if name in variables and name not in read:
-                advice = f"write the owner of the variable, as in `self.{name} = ...`"
+                advice = "write the variable's node, or `self`, before it"
                 yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
 
 
@@ -38,6 +38,8 @@ def _advise_on_dropped(method: Method, value: ast.expr) -> str:
     match value:
         case ast.Compare() | ast.UnaryOp(op=ast.Not()):
             return "write require(...) or `return` for a condition, and `=` for an assignment"
+        case ast.BinOp(left=ast.Attribute() as variable):
+            return f"assign the result to {quote(variable)}"
         case ast.Call(func=ast.Attribute(attr=name) as function) if name in _PURE_SET_METHODS:
             is_own = any(name in vars(cls) for cls in list_classes(method.model))
             return "" if is_own else f"assign the result to {quote(function.value)}"
@@ -53,7 +55,7 @@ def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
     """Yield a warning for each unused method that looks like a step, a property or an override."""
     sources = filter(None, map(read_source, {one.function.__code__.co_filename for one in methods}))
     used = {name for source in sources for name in source.used_names}
-    if _REFLECTION.intersection(name for one in methods for name in one.function.__code__.co_names):
+    if any(isinstance(node, ast.Name) and node.id in _REFLECTION for one in methods for node in one.nodes):
         return
     for method in methods:
         name = method.node.name
@@ -72,7 +74,8 @@ def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
 def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
     if similar := get_close_matches(method.node.name, sorted(inherited), n=1, cutoff=0.8):
         return f"should it override `{similar[0]}`?"
-    if method.cls is not type(method.model):
+    is_quantified = all(parameter.annotation for parameter in method.node.args.args[1:])
+    if method.cls is not type(method.model) or not is_quantified:
         return ""
     for node in method.nodes:
         match node:
