@@ -390,7 +390,7 @@ def simulate(rng: random.Random, datatype: str) -> list[Op]:
 def test_calls_that_the_cut_has_lost_cause_no_false_alarm(datatype: str, time: str) -> None:
     rng, excused = random.Random(0), 0
     for _ in range(100):
-        window = [one for one in simulate(rng, datatype) if getattr(one, time) > 20]
+        window = [one for one in simulate(rng, datatype) if 20 < getattr(one, time) < 45]
         result = verify(build(window), model=datatype, initial="unknown")
         assert result.verdict is not Verdict.VIOLATED, f"{window}\n{result}"
         excused += EXCUSED in str(result)
@@ -409,11 +409,24 @@ def test_a_partition_allows_for_calls_that_the_cut_has_lost(tmp_path: Path) -> N
 def test_without_real_time_reads_may_return_several_earlier_versions(model: str, reads: Any) -> None:
     operations = [
         Op(process, "txn", None, None, None, 100 * at, 100 * at + 1, "ok", (("r", "x", reads[process]),))
-        for at, process in enumerate([0, 0, 1])
+        for at, process in enumerate([0, 0, 1, 1])
     ]
     levels = ["strict-serializable", "serializable"]
     result = verify(build(operations), model=model, initial="unknown", consistency=levels)
     assert [result.level_result(level).verdict for level in levels] == [Verdict.VIOLATED, Verdict.UNDECIDED]
+
+
+@pytest.mark.parametrize(
+    ("result", "verdict"), [(7, Verdict.UNDECIDED), (1, Verdict.VIOLATED), (None, Verdict.VIOLATED)]
+)
+def test_the_last_read_may_see_a_write_that_ended_after_the_log(result: Any, verdict: Verdict) -> None:
+    operations = [
+        Op(0, "read", None, 1, "x", 0, 4, "ok"),
+        Op(1, "read", None, 1, "x", 0, 4, "ok"),
+        Op(0, "write", 2, None, "x", 10, 14, "ok"),
+        Op(1, "read", None, result, "x", 20, 24, "ok"),
+    ]
+    assert verify(build(operations), initial="unknown").verdict is verdict
 
 
 def test_a_violation_after_the_beginning_gets_its_own_witness() -> None:

@@ -198,6 +198,19 @@ def test_a_single_amount_explains_a_violation_unless_reads_have_the_measure_too(
     assert verify_rows(tmp_path, "client,op,key,value,attempts a,inc,x,,2 b,get,x,2,1").verdict is VIOLATED
 
 
+@pytest.mark.parametrize(
+    ("rows", "verdict"),
+    [
+        ("b,get,x,,zeitueberschreitung", UNDECIDED),
+        ("b,get,x,,miss", VIOLATED),
+        ("b,get,x,, b,get,x,,gone_quiet b,get,x,v,", VIOLATED),
+        ("b,get,x,,slow b,get,x,v,slow b,get,x,v,", VIOLATED),
+    ],
+)
+def test_a_remark_in_any_words_may_explain_an_empty_read(tmp_path: Path, rows: str, verdict: Verdict) -> None:
+    assert verify_rows(tmp_path, f"client,op,key,value,note a,put,x,v, b,get,x,v, {rows}").verdict is verdict
+
+
 def test_a_column_that_names_other_keys_excuses_those_too(tmp_path: Path) -> None:
     rows = "client,op,key,value,c7 a,put,old,v, a,delete,old,,new b,get,new,v,"
     assert "names other keys" in explain(verify_rows(tmp_path, rows))

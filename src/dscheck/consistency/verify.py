@@ -38,7 +38,7 @@ from dscheck.consistency.out_of_core.verify import verify_out_of_core
 from dscheck.consistency.request import Request
 from dscheck.consistency.terminal import MEASURING_LEVELS
 from dscheck.consistency.unknown_initial.advice import add_advice
-from dscheck.consistency.unknown_initial.beginning import excuse_beginning
+from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
 from dscheck.consistency.vacuity import build_account
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.histories.history import History
@@ -164,7 +164,7 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
             results = checks.check()
     except ABORT_EXCEPTIONS as error:
         return _build_unchecked(history, request, error)
-    results = excuse_beginning(state, results, checks.check_variant)
+    results = excuse_missing_writes(state, results, checks.check_variant)
     results = add_advice(state, excuse_violations(state, results, checks.check_variant))
     account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
     account, results = clear_doubts(account, state, results, checks.check_variant)

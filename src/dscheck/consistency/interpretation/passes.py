@@ -40,7 +40,9 @@ from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
 _CHECKED_BY_NAME: Final = ("log", "total-queue", "bank")
-_ANY_INITIAL: Final = "each key may have had any initial value"
+_ANY_INITIAL: Final = (
+    "each key may have had any initial value; no call that timed out before the log takes effect in it"
+)
 _WITH_ISOLATION: Final = (*datatypes.TRANSACTIONS, "set")
 
 

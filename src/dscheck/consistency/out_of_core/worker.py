@@ -30,7 +30,7 @@ from dscheck.consistency.out_of_core.plan import (
     refuse,
 )
 from dscheck.consistency.unknown_initial.advice import add_advice
-from dscheck.consistency.unknown_initial.beginning import excuse_beginning
+from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
 from dscheck.consistency.vacuity import Activity, count_outcomes, measure_activity, measure_cut
 from dscheck.histories.formats.maelstrom import infer_workload
 from dscheck.histories.history import History
@@ -85,7 +85,7 @@ def _check(task: PartitionTask) -> PartitionResult:
         [by_line] = check(state.change(lambda one: _break_ties_by_line(one, back_to_back)))
         result = undecided_if_holds(result, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
     if not partition.continues:
-        [result] = excuse_beginning(state, [result], check)
+        [result] = excuse_missing_writes(state, [result], check)
     [result] = add_advice(state, excuse_violations(state, [result], check))
     _, [result] = clear_doubts(Account(), state, [result], check)
     activity = measure_activity(history, plan.decisions, lambda rows: check(state.without(rows)))

@@ -51,6 +51,7 @@ _DETECTORS: Final = (
     parameters.find_default,
     parameters.find_amount,
     versions.find_key_part,
+    flags.find_remarks,
 )
 """Each yields the ties of one kind. The first tie of a column describes it."""
 _DETECTORS_OF_DERIVED: Final = (

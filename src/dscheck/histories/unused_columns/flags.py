@@ -89,6 +89,25 @@ def find_errors(sample: Sample, topic: Topic) -> Iterator[Tie]:
         )
 
 
+def find_remarks(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find words on a few operations, none of which is a read with a result: errors, in any wording."""
+    if sample.numbers or sample.is_boolean or topic in (Topic.PLACE, Topic.TIME):
+        return
+    witnesses = collect_cells(select_successful_reads(sample))
+    remarks = {
+        cell for cell in sample.cells - witnesses if not (is_default(cell) or is_not_found_error(cell))
+    }
+    groups = group_rows(sample.rows, lambda row: row.call.function)
+    is_sparse = all(2 * sum(is_default(row.cell) for row in rows) >= len(rows) for rows in groups)
+    if witnesses and remarks and is_sparse:
+        yield Tie(
+            phrase="is set on a few operations that may have failed",
+            role="outcome",
+            may_hide=False,
+            excused_by=partial(forget_outcomes, sample.mark(remarks)),
+        )
+
+
 def find_unread_writes(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a cell that marks writes whose values no read returns, while it returns those of other writes."""
     if topic in (Topic.PLACE, Topic.MEASURE):  # a node that loses writes is a bug

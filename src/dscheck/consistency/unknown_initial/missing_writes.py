@@ -1,9 +1,9 @@
-"""A violation is undecided if writes from before the log could explain it, although no initial value does.
+"""A violation is undecided if writes that a part of a log lacks could explain it.
 
-A call that was in progress when the log began is missing from it, but may take effect in it. It is assumed to
-have ended by the time that every process has begun a recorded call, and to be no longer than the longest
-recorded call. At a level without real time, reads may also return several versions from before the log. The
-history is checked again without relying on the first calls, or on such reads.
+A call that was in progress when the log began, or when it ended, may be missing from it, but take effect in
+it. It is assumed to be by a process of the log, and no longer than the longest recorded call. At a level
+without real time, reads may also return several versions from before the log. The history is checked again
+without relying on the calls that such writes could affect.
 """
 
 from __future__ import annotations
@@ -18,33 +18,38 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.consistency.excuses import Check, excuse, select_violated
+from dscheck.consistency.groups import number_groups, reduce_groups
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import Family
 from dscheck.consistency.unknown_initial.lists import Lists
-from dscheck.consistency.unknown_initial.registers import list_observed, list_written
+from dscheck.consistency.unknown_initial.registers import Accesses, list_observed, list_written
 from dscheck.consistency.unknown_initial.search import propose
-from dscheck.histories.history import NEVER, History
+from dscheck.histories.history import NEVER, OK, History
 from dscheck.histories.unused_columns.ties import forget_outcomes
+from dscheck.histories.values import NIL
 
 _Rows = npt.NDArray[np.bool_]
-_CAUSE: Final = "a write that began before the log; to decide it, use a log that begins earlier"
+_CAUSE: Final = "a write that began before the log or ended after it; to decide it, use a longer log"
 _ATOMIC_LEVELS: Final = ("linearizable", "strict-serializable")
 """At these levels, the effects of all calls that have ended amount to one initial value for each key."""
 
 
-def excuse_beginning(state: Interpretation, results: list[LevelResult], check: Check) -> list[LevelResult]:
-    """Keep the violations that no write from before the log can explain."""
+def excuse_missing_writes(
+    state: Interpretation, results: list[LevelResult], check: Check
+) -> list[LevelResult]:
+    """Keep the violations that no missing write can explain."""
     violated = select_violated(results)
     if not (violated and state.decisions.is_initial_unknown):
         return results
-    early, ended = _mark_early(state.history)
-    doubtful = early | _mark_reads_of_old_versions(state)
+    early, ended, late = _mark_ends(state.history)
+    outer = early | _mark_new_results(state.history, late)
+    doubtful = outer | _mark_reads_of_old_versions(state)
     if not doubtful.any():
         return results
     remaining = select_violated(check(state.change(partial(forget_outcomes, doubtful))))
     if atomic := (violated.keys() - remaining.keys()).intersection(_ATOMIC_LEVELS):
-        later = select_violated(check(state.change(partial(forget_outcomes, early)).without(ended)))
+        later = select_violated(check(state.change(partial(forget_outcomes, outer)).without(ended)))
         remaining |= {level: later[level] for level in atomic & later.keys()}
 
     def confirm(result: LevelResult) -> LevelResult:
@@ -55,18 +60,45 @@ def excuse_beginning(state: Interpretation, results: list[LevelResult], check: C
     return [confirm(result) if result.level in violated else result for result in results]
 
 
-def _mark_early(history: History) -> tuple[_Rows, _Rows]:
-    """Return the calls that may overlap or precede a missing one, and those that end before all others."""
-    if not history.ordered_in_time:
-        return np.zeros(len(history), np.bool_), np.zeros(len(history), np.bool_)
+def _mark_ends(history: History) -> tuple[_Rows, _Rows, _Rows]:
+    """Return three masks of calls.
+
+    They are those that may precede a missing call, those of them that end before all others begin, and those
+    that may follow a missing call.
+    """
+    has_returned = history.returned != NEVER
+    if not (history.ordered_in_time and has_returned.any()):
+        none = np.zeros(len(history), np.bool_)
+        return none, none, none
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None:
         starts, ends = history.invoked, history.returned
-    has_returned = history.returned != NEVER
-    longest = (ends[has_returned] - starts[has_returned]).max(initial=0)
-    first_calls = np.unique(history.process, return_index=True)[1]
-    early = starts < min(starts.min() + longest, starts[first_calls].max())
-    return early, early & (history.returned < history.invoked[~early].min())
+    ends = np.where(has_returned, ends, starts)
+    longest, process = (ends - starts).max(), number_groups(history.process)
+    first_starts = reduce_groups(np.minimum, starts, process, at=process)
+    last_ends = reduce_groups(np.maximum, ends, process, at=process)
+    early = starts < min(starts.min() + longest, first_starts.max())
+    late = ends > max(ends.max() - longest, last_ends.min())
+    return early, early & (history.returned < history.invoked[~early].min()), late
+
+
+def _mark_new_results(history: History, late: _Rows) -> _Rows:
+    """Mark the late calls that observe what no call wrote, and no earlier one observed."""
+    seen, written = list_observed(history), list_written(history)
+    if history.micro is None:  # also the results of other calls than reads, such as `contains`
+        rows = np.flatnonzero((history.outcome == OK) & (history.result != NIL))
+        others = (rows, history.key[rows], history.result[rows])
+        seen = Accesses(*map(np.concatenate, zip(seen, others, strict=True)))
+    pairs = number_groups(
+        np.concatenate([seen.key, written.key]), np.concatenate([seen.value, written.value])
+    )
+    observed, known = np.split(pairs, [len(seen.row)])
+    is_new = late[seen.row] & ~np.isin(observed, np.concatenate([known, observed[~late[seen.row]]]))
+    if not (written.value == NIL).any():  # nothing is ever deleted
+        is_new &= seen.value != NIL
+    if "remove" not in history.functions:
+        is_new &= seen.value != history.values.code(False)
+    return np.isin(np.arange(len(history)), seen.row[is_new])
 
 
 def _mark_reads_of_old_versions(state: Interpretation) -> _Rows:
