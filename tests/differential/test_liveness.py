@@ -14,9 +14,10 @@ from differential.cells import Cell, Digit, Ping, Pong
 from differential.machine import Machine, Program, build
 from differential.strategies import NEVER, conditions, programs, terms
 from differential.terms import Scope, Truth
-from dscheck import Verdict, action, explore, receive
+from dscheck import Verdict, action, enabled, explore, leads_to, receive, taken, until
 from dscheck.checker import notation
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
+from oracle.formulas import formula_holds
 from oracle.liveness import build_graph, verdict
 from sampling import scale_count
 
@@ -30,7 +31,16 @@ def with_property(
 ) -> type[Machine]:
     """Return a program's model with one liveness property and the given fairness."""
 
+    def build_formula(self: Machine, a: Cell, d: Digit) -> Any:
+        trigger = taken(self.on_ping, a) | taken(self.with_digit, a, d) | taken(self.together)
+        meanwhile = enabled(self.on_pong) | (lambda: cause(Scope(self, (a,), [d])))
+        return leads_to(
+            trigger, until(meanwhile, ~enabled(self.alone, a) | (lambda: goal(Scope(self, (a,), [d]))))
+        )
+
     def property(self: Machine, a: Cell, d: Digit) -> Any:
+        if kind == TEMPORAL:
+            return build_formula(self, a, d)
         scope = Scope(self, (a,), [d])
         return (cause(scope), goal(scope)) if kind == "leads_to" else goal(scope)
 
@@ -107,3 +117,21 @@ def test_engines_and_oracle_agree(
         assert result.trace is not None
         assert symbolic.trace is not None
         assert kind != "recoverable" or len(symbolic.trace.steps) == len(result.trace.steps)
+
+
+@pytest.mark.slow
+@settings(RELAXED, max_examples=scale_count(60), derandomize=True)
+@given(programs(), terms(Truth, 1) | conditions(), terms(Truth, 1), FAIRNESS, st.sampled_from(("on", "off")))
+def test_the_engine_and_the_oracle_agree_on_a_formula(
+    program: Program, goal: Truth, cause: Truth, fair: dict[str, Any], direct: Any
+) -> None:
+    quiet = replace(program, unsafe=NEVER, deadlock=False, allowed=None, monitored=None)
+    model = with_property(quiet, TEMPORAL, goal, cause, fair)()
+    result = explore(model, states=60, properties=["property"], deadlock=False, direct=direct)
+    if result.verdict is Verdict.INVALID or not result.states or result.unchecked_liveness:
+        return
+    graph, [declared] = build_graph(model, None), model.declared(TEMPORAL)
+    holds = all(formula_holds(graph, declared, args) for args in model.instances_of(declared))
+    assert (result.finding is None) == holds
+    if not holds:
+        check_trace(model, result)

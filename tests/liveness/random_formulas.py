@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 import dscheck
-from dscheck import Formula, Model, action, bound, choose, enabled, now, taken, temporal, var
+from dscheck import Formula, Model, action, bound, choose, enabled, now, taken, temporal, var, view
 
 STEPS = (("left",), ("right",), ("jump", False), ("jump", True))
 """Each action with its arguments."""
@@ -32,22 +32,25 @@ class Table:
     fairness: dict[str, Any]
     outside: int | None
     """The state that exceeds the bound."""
+    has_view: bool
+    """Whether `left` also changes a variable that a view hides, so that it never stutters."""
 
 
-def draw_table(random: Random, *, may_bound: bool = True) -> Table:
+def draw_table(random: Random, *, is_plain: bool = False) -> Table:
     size = random.randint(2, 7)
 
     def draw_states(*counts: int) -> tuple[int, ...]:
         return tuple(random.sample(range(size), random.choice(counts)))
 
     initial = draw_states(1, 1, 2)
-    outside = random.randrange(size) if may_bound and random.random() < 0.2 else None
+    outside = random.randrange(size) if not is_plain and random.random() < 0.2 else None
     return Table(
         size,
         initial,
         {step: [draw_states(0, 0, 0, 1, 1, 2) for _ in range(size)] for step in STEPS},
         {name: random.choice((False, "weak", "weak", "strong")) for name in ("left", "right", "jump")},
         None if outside in initial else outside,
+        not is_plain and random.random() < 0.1,
     )
 
 
@@ -111,4 +114,15 @@ def build_model(table: Table, term: Term) -> Model:
         def claim(self) -> Formula:
             return to_formula(self, term)
 
-    return Tabulated()
+    class Viewed(Tabulated):
+        hidden: bool = var(False)
+
+        def left(self) -> None:
+            super().left()
+            self.hidden = not self.hidden
+
+        @view
+        def visible(self) -> int:
+            return self.x
+
+    return Viewed() if table.has_view else Tabulated()

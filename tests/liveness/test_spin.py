@@ -51,10 +51,10 @@ def to_ltl(table: Table, term: Term) -> str:
     argument: Any = operands[0]
     numbers = [number for number, step in enumerate(STEPS) if step[: len(argument)] == argument]
     if operator == "taken":
-        return f"((({sum(1 << number for number in numbers)} >> step) & 1) == 1)"
+        return f"step_in_{sum(1 << number for number in numbers)}"
     if operator == "enabled":
         argument = [x for x in range(table.size) if any(n in numbers for n, _ in list_moves(table, x))]
-    return f"((({sum(1 << state for state in argument)} >> x) & 1) == 1)"
+    return f"x_in_{sum(1 << state for state in argument)}"
 
 
 def select(table: Table, fairness: object) -> int:
@@ -72,7 +72,7 @@ def enter(table: Table, guard: str, state: int, moves: list[tuple[int, int]]) ->
         yield f":: d_step {{ {guard} -> {position}; {turn}; lied = lied || (avoided & {enabled}) }}"
 
 
-def to_promela(table: Table, terms: list[Term]) -> str:
+def to_promela(table: Table) -> str:
     lines = ["bool started, lied; byte x, step, to, turn, avoided;", "active proctype model() { do"]
     for state in range(table.size):
         moves = list_moves(table, state)
@@ -81,11 +81,15 @@ def to_promela(table: Table, terms: list[Term]) -> str:
         lines += enter(table, f"step == {STOP} && to == {state}", state, [])
     guesses = (steps for steps in range(1, 1 << STOP) if not steps & ~select(table, "strong"))
     lines += (f":: d_step {{ started && !avoided -> avoided = {steps} }}" for steps in guesses)
-    lines.append("od }")
-    for number, term in enumerate(terms):
-        claim = f"(!started) U (started && {to_ltl(table, term)})"
-        lines.append(f"ltl c{number} {{ ([] <> (turn == {STOP} && !lied)) -> ({claim}) }}")
-    return "\n".join([*lines, ""])
+    return "\n".join([*lines, "od }", ""])
+
+
+def to_never_claim(table: Table, term: Term, name: str, folder: Path) -> str:
+    """Return SPIN's automaton for the fair runs that violate a formula. It skips the first state."""
+    claim = run(folder, "spin", "-f", f"([] <> fair) && !{to_ltl(table, term)}")
+    claim = re.sub(r"(x|step)_in_(\d+)", r"((\2 >> \1) & 1)", claim)
+    claim = claim.replace("fair", f"(turn == {STOP} && !lied)")
+    return re.sub(r"never\s*\{", f"never {name} {{ true;", claim)
 
 
 def run(folder: Path, *command: str) -> str:
@@ -97,9 +101,10 @@ def run(folder: Path, *command: str) -> str:
 @pytest.mark.parametrize("seed", range(5))
 def test_spin_gives_the_same_verdicts(seed: int, tmp_path: Path) -> None:
     random = Random(seed)
-    table = draw_table(random, may_bound=False)
+    table = draw_table(random, is_plain=True)
     terms = [draw_term(random, table, random.randint(1, 3)) for _ in range(CLAIMS_PER_MODEL)]
-    (tmp_path / "model.pml").write_text(to_promela(table, terms))
+    claims = (to_never_claim(table, term, f"c{number}", tmp_path) for number, term in enumerate(terms))
+    (tmp_path / "model.pml").write_text("".join([to_promela(table), *claims]))
     run(tmp_path, "spin", "-a", "model.pml")
     run(tmp_path, "cc", "-w", "-DNOREDUCE", "-o", "pan", "pan.c")
     outputs = [run(tmp_path, "./pan", "-a", "-w10", "-N", f"c{number}") for number in range(len(terms))]

@@ -60,8 +60,7 @@ def explain_guard(frame: FrameType, line: int) -> tuple[Reason, ...]:
 def describe_condition(function: Callable[[], Any]) -> str:
     """Return the body of a lambda, in which nodes have their names, or else the name of a function."""
     if (body := _find_lambda_body(function)) is not None:
-        text = " ".join((ast.get_source_segment(*body) or ast.unparse(body[1])).split())
-        return _name_nodes(function, text)
+        return _name_nodes(function, body)
     name = getattr(function, "__name__", type(function).__name__)
     return f"the lambda in line {function.__code__.co_firstlineno}" if name == "<lambda>" else name
 
@@ -70,8 +69,8 @@ def list_condition_values(function: Callable[[], Any], *, value: bool) -> Bindin
     """Return the operands that give a condition this value in the state that the model currently reads."""
     reasons: Iterable[Reason] = ()
     with suppress(Exception):  # as in `explain`
-        if (found := _find_lambda_body(function)) is not None:
-            source, body = found
+        if (source := _find_lambda_body(function)) is not None:
+            body = ast.parse(source, mode="eval").body
             explainer = _Explainer(source, {**function.__globals__, **_list_bound(function)})
             reasons = list(explainer.explain_true(body, body) if value else explainer.explain_false(body))
         elif not value:
@@ -92,8 +91,8 @@ def _name_nodes(function: Callable[[], Any], text: str) -> str:
     return _VARIABLE_OR_STRING.sub(lambda match: nodes.get(match[0], match[0]), text)
 
 
-def _find_lambda_body(function: Callable[[], Any]) -> tuple[str, ast.expr] | None:
-    """Return the source of a lambda's file, and the lambda's body in it."""
+def _find_lambda_body(function: Callable[[], Any]) -> str | None:
+    """Return the body of a lambda on one line; None for other functions, or without source code."""
     if not inspect.isfunction(function) or function.__name__ != "<lambda>":
         return None
     code = function.__code__
@@ -107,7 +106,7 @@ def _find_lambda_body(function: Callable[[], Any]) -> tuple[str, ast.expr] | Non
             (node.lineno, node.col_offset) <= at < (node.end_lineno, node.end_col_offset) for at in starts
         )
     ]
-    return (source, enclosing[-1].body) if enclosing and starts else None
+    return ast.unparse(enclosing[-1].body) if enclosing and starts else None
 
 
 @lru_cache(maxsize=1)
