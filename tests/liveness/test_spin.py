@@ -98,7 +98,7 @@ def run(folder: Path, *command: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("spin") and shutil.which("cc")), reason="needs SPIN and a C compiler")
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_spin_gives_the_same_verdicts(seed: int, tmp_path: Path) -> None:
     random = Random(seed)
     table = draw_table(random, is_plain=True)

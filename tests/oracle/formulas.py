@@ -8,11 +8,11 @@ goal, and no `always` stays false forever although its operand is true. All anno
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Hashable, Iterator
-from dataclasses import dataclass
 from functools import cache
-from itertools import chain, combinations
-from typing import Any
+from itertools import combinations
+from typing import Any, NamedTuple
 
 import networkx as nx
 
@@ -30,8 +30,7 @@ Node = tuple[int, Formulas]
 """The number of a state, and an annotation."""
 
 
-@dataclass(frozen=True)
-class Edge:
+class Edge(NamedTuple):
     source: Node
     target: Node
     step: Step | None
@@ -162,11 +161,11 @@ def formula_holds(graph: Any, declared: Declared, args: tuple[Any, ...]) -> bool
     formula = build_formula(declared, next(iter(graph.states.values())).model, args)
     edges = annotate(formula, graph.states, graph.steps)
     initial = {number for number, name in enumerate(graph.steps) if name in graph.initial}
-    first = (
-        ("start", edge.target) for edge in edges if edge.source[0] in initial and formula not in edge.true
-    )
-    network = nx.DiGraph(chain(first, ((edge.source, edge.target) for edge in edges)))
-    network.add_node("start")
-    reached = nx.descendants(network, "start")
+    successors = defaultdict(list)
+    for edge in edges:
+        successors[edge.source].append(edge.target)
+    reached = frontier = {e.target for e in edges if e.source[0] in initial and formula not in e.true}
+    while frontier := {target for node in frontier for target in successors[node]} - reached:
+        reached = reached | frontier
     temporal = list(filter(is_temporal, subformulas(formula)))
     return not has_fair_cycle([e for e in edges if e.source in reached], list(graph.steps.values()), temporal)
