@@ -194,7 +194,8 @@ def test_mutate_counts_its_own_warnings_and_those_of_the_original():
     assert (spare.exit_code, "no warning: no mutant is caught by is_bit" in spare.output) == (3, True)
     assert dscheck("mutate", "bits.py:Idle", "--only", "flip").exit_code == 0
     idle = dscheck("mutate", "bits.py:Idle", "--only", "flip", "--strict")
-    assert (idle.exit_code, IDLE in idle.output, "leaves nothing" in idle.output) == (3, True, False)
+    output = " ".join(idle.output.split())  # the report is wrapped
+    assert (idle.exit_code, IDLE in output, "leaves nothing" in output) == (3, True, False)
 
 
 def test_follow_is_undecided_if_a_field_is_not_used():

@@ -140,6 +140,13 @@ def test_a_survivor_with_fewer_runs_shows_its_loss(
     assert ("add a liveness property" in mutant.explanation) is not bool(state)
 
 
+@pytest.mark.slow
+def test_a_lost_state_does_not_depend_on_the_other_mutants() -> None:
+    for mutant in mutate("two_phase_commit", nodes=2, workers=1).survivors:
+        [alone] = mutate("two_phase_commit", nodes=2, workers=1, select=mutant.mutation.__eq__).mutants
+        assert alone.to_json() == mutant.to_json()
+
+
 def test_a_change_that_the_view_hides_changes_nothing() -> None:
     assert find(check(Lag), "without `self.writes += 1`").status == "unchanged"
 

@@ -27,6 +27,14 @@ class Cell(NamedTuple):
     """The statement that it has its default value."""
 
 
+class _Statement(NamedTuple):
+    """That a state has a cell, or with `is_default` that the cell's part has its default value."""
+
+    is_default: bool
+    text: str
+    number: int
+
+
 def describe_value(place: Place, value: Any, *, is_network: bool) -> str:
     """Return the statement that a place has a value."""
     if isinstance(value, Queue):
@@ -48,22 +56,21 @@ def distinguish(lost: StateKey, others: Collection[StateKey], cells: Sequence[Ce
     statements = []
     while others:
         counts = Counter(chain.from_iterable(others))
-        options = {number: counts[number] for number in lost}
-        absent: dict[Hashable, int] = {}
-        for number in sorted(counts):
-            if cells[number].part not in own:
-                first = absent.setdefault(cells[number].part, number)
-                options[first] = options.get(first, len(others)) - counts[number]
-        best = min(
-            (number for number in options if cells[number].text), key=options.__getitem__, default=None
-        )
-        if best is None or options[best] == len(others):
+        remaining = {_Statement(False, cells[number].text, number): counts[number] for number in lost}
+        absent: dict[Hashable, _Statement] = {}
+        for number, count in counts.items():
+            if (cell := cells[number]).part not in own:
+                statement = absent.setdefault(cell.part, _Statement(True, cell.default_text, number))
+                remaining[statement] = remaining.get(statement, len(others)) - count
+        # Ties go by the text, since the numbers depend on the mutants that this process has checked before.
+        options = [(count, one) for one, count in remaining.items() if one.text and count < len(others)]
+        if not options:
             return ()
-        cell = cells[best]
-        if cell.part in own:
-            statements.append(cell.text)
-            others = [other for other in others if best in other]
+        _, best = min(options)
+        statements.append(best.text)
+        if best.is_default:
+            part = cells[best.number].part
+            others = [other for other in others if all(cells[number].part != part for number in other)]
         else:
-            statements.append(cell.default_text)
-            others = [other for other in others if all(cells[number].part != cell.part for number in other)]
+            others = [other for other in others if best.number in other]
     return tuple(statements)
