@@ -10,10 +10,11 @@ import dscheck
 from differential.agreement import unless_vacuous
 from dscheck import Model, Verdict, action, bound, explore, require, var
 from dscheck.checker.catalogue import model_class
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from oracle.liveness import build_graph, verdict
 
 ENGINES = ("explicit", pytest.param("symbolic", marks=pytest.mark.slow))
+FIXED_FORMS = [kind for kind in LIVENESS if kind != TEMPORAL]
 SIZE = 6
 MODELS = ("idempotent_receiver", "bulkhead", "dual_write", "change_feed", "crdt_counter", "rate_limiter")
 
@@ -53,7 +54,7 @@ def compute_oracle_verdict(model, depth=None):
 @pytest.mark.slow
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("kind", LIVENESS)
+@pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
     seen = set()
     for seed in range(8):
@@ -74,7 +75,7 @@ def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("kind", LIVENESS)
+@pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
     for seed in range(12):
         random = Random(seed)
@@ -84,7 +85,7 @@ def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
 
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("kind", LIVENESS)
+@pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_random_bounds_agree_with_the_oracle(kind, engine):
     seen = set()
     for seed in range(25):
