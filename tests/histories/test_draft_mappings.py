@@ -394,3 +394,29 @@ def test_a_field_that_repeats_a_used_one_is_ignored(tmp_path):
     log, code, _ = draft(tmp_path, lines(with_copies)(simulate(is_stale=False)))
     assert 'ignore=("again", "account.login")' in code.read_text()
     assert verify(log, mapping=code)
+
+
+@pytest.mark.parametrize(
+    ("rows", "question"),
+    [
+        ("push,a push,b push,c pop,a pop,b pop,c", "those of a stack"),
+        ("push,a push,b push,c pop,c pop,b pop,a", ""),
+        ("incr,1 incr,2 get,2 incr,3 incr,4 get,4", "the new count"),
+        ("incr,1 incr,2 get,3 incr,3 incr,4 get,10", ""),
+        ("put,a get,<a> put,b get,<b> put,c get,<c> put,d get,<d>", "never written"),
+    ],
+)
+def test_a_guess_that_most_results_contradict_is_unanswered(tmp_path, rows, question):
+    result = check_draft(tmp_path, as_table("op,value", rows.split()))
+    assert result.exit_code == (3 if question else 0)
+    assert question in str(result)
+
+
+@pytest.mark.parametrize(("is_stale", "exit_code"), [(False, 0), (True, 1)])
+def test_a_duration_in_parentheses(tmp_path, is_stale, exit_code):
+    def format_line(call):
+        rest = f"value={call['value']} -> OK" if call["verb"] == "put" else f"-> {call['value']}"
+        prefix = f"{date(call['start'] + call['took'])} INFO [Worker-{call['client']}]"
+        return f"{prefix} {call['verb']} key={call['key']} {rest} ({call['took'] / 1000} ms)"
+
+    assert check_draft(tmp_path, lines(format_line)(simulate(is_stale=is_stale))).exit_code == exit_code

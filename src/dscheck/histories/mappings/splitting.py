@@ -23,7 +23,7 @@ _BRACKETS: Final = reduce(lambda inner, _: rf"[\[{{](?:[^\[\]{{}}]++|{inner})*+[
 _DURATION: Final = r"\d[\d.]*+ (?:[mnuµ]s|s)(?![^\s|,])"
 _WORD: Final = re.compile(
     rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?"""
-    rf"""|([^\W\d][\w.:]*+)(\([^()]*+\)|{_BRACKETS})(?!\S)|\(([^\s()]++)\)(?!\S)"""
+    rf"""|([^\W\d][\w.:]*+)(\([^()]*+\)|{_BRACKETS})(?!\S)|\(([^\s()]++(?: [mnuµ]?s)?+)\)(?!\S)"""
     rf"""|({_DATE}|{_DURATION}|[^\s|]++)|(?(1)|(?!)))"""
 )
 """An optional name, and then a quoted or bracketed word, a call, a word in parentheses, or a plain word."""
@@ -92,9 +92,10 @@ def _split_words(text: str) -> dict[Any, Any]:
 
 
 def _name_replies(words: list[_Word]) -> Iterator[_Word]:
-    """Name the word after a mark such as `=>` by that mark, and a duration after it `duration`.
+    """Name the word after a mark such as `=>` by that mark.
 
-    Their positions would vary with the number of arguments.
+    A duration after it, or in parentheses, is named `duration`. Their positions would vary with the number of
+    arguments.
     """
     mark, has_reply = "", False
     for word, following in zip_longest(words, words[1:]):
@@ -106,7 +107,7 @@ def _name_replies(words: list[_Word]) -> Iterator[_Word]:
         elif mark:
             yield _name_reply(word, mark)
             mark = ""
-        elif has_reply and not word.name and _ELAPSED.fullmatch(word.plain or word.parenthesised):
+        elif not word.name and _ELAPSED.fullmatch(word.parenthesised or (word.plain if has_reply else "")):
             yield word._replace(name="duration", plain=word.plain or word.parenthesised)
         else:
             yield word

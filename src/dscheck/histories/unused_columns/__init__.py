@@ -197,7 +197,9 @@ def _choose_interval(ties: Mapping[str, Sequence[Tie]]) -> tuple[str, ...]:
 
 
 def _advise_mapping(header: str, tie: Tie) -> str:
-    return f"read it in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
+    return (
+        f"read it by name in the mapping or, if it does not matter, add it to @mapping(ignore=[{header!r}])"
+    )
 
 
 def _advise_table(history: History, interval: Sequence[str], header: str, tie: Tie) -> str:

@@ -10,10 +10,11 @@ guess until the user has seen it: each one that is in doubt is a comment in the 
 # outcomes   the outcome and the error
 # series     parses the fields that may be times or durations
 # intervals  the times, their units, and the process
-# queues     a queue, a priority queue, or a log with offsets
+# queues     a queue, a stack, a priority queue, or a log with offsets
 # values     the arguments and the results
 # keys       the key
 # conditions the fields that make a write conditional
 # copies     the unused fields that repeat a used one
+# plausibility asks about guesses under which most results would be wrong
 # writing    the source code of the mapping
 # drafting   makes the guesses, writes the mapping, and tries it

@@ -14,7 +14,8 @@ from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
 from dscheck.histories.mappings.draft.keys import guess_key
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
-from dscheck.histories.mappings.draft.queues import check_queue_order, guess_queue
+from dscheck.histories.mappings.draft.plausibility import check_results
+from dscheck.histories.mappings.draft.queues import check_queue_order, check_stack_order, guess_queue
 from dscheck.histories.mappings.draft.sample import take_sample
 from dscheck.histories.mappings.draft.values import guess_values
 from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
@@ -29,6 +30,8 @@ _STEPS: Final = (
     guess_values,
     guess_key,
     check_queue_order,
+    check_stack_order,
+    check_results,
     guess_condition,
     explain_outcome,
     guess_copies,

@@ -33,22 +33,47 @@ def guess_queue(guesses: Guesses) -> None:
 
 def check_queue_order(guesses: Guesses) -> None:
     """Ask whether a queue has priorities. It may, if more elements leave in sorted order than in turn."""
-    results = guesses.results.get("dequeue")
-    if not guesses.may_have_priorities or results is None:
+    if not guesses.may_have_priorities or "dequeue" not in guesses.results:
         return
-    waiting: list[Any] = []
-    oldest = smallest = largest = 0
-    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
-        if isinstance(argument := guesses.arguments.get(name), Field):
-            waiting.append(_to_sortable(argument.texts[call]))
-        elif name == "dequeue" and (element := _to_sortable(results.texts[end])) in waiting:
-            oldest += element == waiting[0]
-            smallest += element == min(waiting)
-            largest += element == max(waiting)
-            waiting.remove(element)
+    oldest, _, smallest, largest = _count_orders(guesses, "dequeue")
     is_named = any(one.words & _PRIORITY_WORDS for one in guesses.sample.fields)
     questions = guesses.unanswered if is_named or oldest < max(smallest, largest) else guesses.questions
     questions.append("Are the FUNCTIONS those of a queue, rather than of a priority queue?")
+
+
+def check_stack_order(guesses: Guesses) -> None:
+    """Ask whether `push` and `pop` are those of a queue, if the oldest element leaves more often."""
+    if _fit(guesses, "stack") and "pop" in guesses.results:
+        oldest, newest, _, _ = _count_orders(guesses, "pop")
+        if oldest > newest:
+            guesses.unanswered.append(
+                "Are the FUNCTIONS those of a stack? If they are a queue's, name them enqueue and dequeue."
+            )
+
+
+def _count_orders(guesses: Guesses, take: str) -> tuple[int, int, int, int]:
+    """Count how often a function takes the oldest, the newest, the smallest and the largest element.
+
+    Elements that are never seen again do not count: a call that timed out may have taken them.
+    """
+    results = guesses.results[take]
+    taken = {
+        results.texts[end]
+        for name, end in zip(guesses.functions, guesses.returns, strict=True)
+        if name == take
+    }
+    waiting: list[Any] = []
+    oldest = newest = smallest = largest = 0
+    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
+        if isinstance(argument := guesses.arguments.get(name), Field) and argument.texts[call] in taken:
+            waiting.append(_to_sortable(argument.texts[call]))
+        elif name == take and (element := _to_sortable(results.texts[end])) in waiting:
+            oldest += element == waiting[0]
+            newest += element == waiting[-1]
+            smallest += element == min(waiting)
+            largest += element == max(waiting)
+            waiting.remove(element)
+    return oldest, newest, smallest, largest
 
 
 def _to_sortable(text: str) -> tuple[bool, Any]:
