@@ -16,9 +16,9 @@ from differential.strategies import NEVER, conditions, programs, terms
 from differential.terms import Scope, Truth
 from dscheck import Verdict, action, enabled, explore, leads_to, receive, taken, until
 from dscheck.checker import notation
-from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
+from dscheck.checker.notation.properties import TEMPORAL
 from oracle.formulas import formula_holds
-from oracle.liveness import build_graph, verdict
+from oracle.liveness import FIXED_FORMS, build_graph, verdict
 from sampling import scale_count
 
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
@@ -76,7 +76,7 @@ def with_property(
 @settings(RELAXED, max_examples=scale_count(400))
 @given(
     programs(),
-    st.sampled_from([kind for kind in LIVENESS if kind != TEMPORAL]),
+    st.sampled_from(FIXED_FORMS),
     terms(Truth, 1) | conditions(),
     terms(Truth, 1),
     FAIRNESS,

@@ -10,11 +10,10 @@ import dscheck
 from differential.agreement import unless_vacuous
 from dscheck import Model, Verdict, action, bound, explore, require, var
 from dscheck.checker.catalogue import model_class
-from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
-from oracle.liveness import build_graph, verdict
+from dscheck.checker.notation.properties import LIVENESS
+from oracle.liveness import FIXED_FORMS, build_graph, verdict
 
 ENGINES = ("explicit", pytest.param("symbolic", marks=pytest.mark.slow))
-FIXED_FORMS = [kind for kind in LIVENESS if kind != TEMPORAL]
 SIZE = 6
 MODELS = ("idempotent_receiver", "bulkhead", "dual_write", "change_feed", "crdt_counter", "rate_limiter")
 
@@ -100,6 +99,29 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
             assert "runs stay within @bound within" in result.account.assumptions, seed
             assert "live: only runs within the explored states were checked" in result.warnings, seed
         seen.add(result.verdict)
+    assert seen == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED}
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("kind", [kind for kind in FIXED_FORMS if kind != "recoverable"])
+def test_a_formula_has_the_verdict_of_its_fixed_form_under_any_bound(kind):
+    def as_formula(model):
+        def part(self, index):
+            return lambda: model.live(self)[index]
+
+        def live(self):
+            operands = (part(self, 0), part(self, 1)) if kind == "leads_to" else (lambda: model.live(self),)
+            return getattr(dscheck, kind)(*operands)
+
+        return type("AsFormula", (model,), {"live": dscheck.temporal(live)})
+
+    seen = set()
+    for seed in range(25):
+        random = Random(seed)
+        model = with_random_bound(random, random_model(random, kind))
+        expected = explore(model).verdict
+        assert explore(as_formula(model)).verdict is expected, seed
+        seen.add(expected)
     assert seen == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED}
 
 

@@ -16,11 +16,14 @@ import networkx as nx
 from dscheck import Verdict
 from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from oracle.properties import holds
 from oracle.state import State, initial_states
 from oracle.steps import Step, steps
 
 GOAL, PREMISE = 1, 2
+FIXED_FORMS = tuple(kind for kind in LIVENESS if kind != TEMPORAL)
+"""The kinds that are checked here; `oracle.formulas` has the other."""
 
 
 @dataclass

@@ -28,9 +28,9 @@ from dscheck import (
 )
 from dscheck._engine import Aborted
 from dscheck.checker import notation
-from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.search.symbolic import liveness as symbolic_liveness
 from dscheck.checker.traces import liveness
+from oracle.liveness import FIXED_FORMS
 from sampling import scale_count
 
 ENGINES: tuple[Any, ...] = ("explicit", "symbolic")
@@ -153,7 +153,7 @@ def build_dials(rules: list[Any], kind: str, goal: tuple[str, int], cause: tuple
 
 @pytest.mark.slow
 @settings(max_examples=scale_count(1_000))
-@given(st.lists(RULES, min_size=1, max_size=5), st.sampled_from(LIVENESS), PLACES, PLACES)
+@given(st.lists(RULES, min_size=1, max_size=5), st.sampled_from(FIXED_FORMS), PLACES, PLACES)
 def test_engines_agree_on_random_models_and_lassos_replay(
     rules: list[Any], kind: str, goal: tuple[str, int], cause: tuple[str, int]
 ) -> None:
