@@ -28,9 +28,12 @@ from dscheck import (
     param,
     receive,
     recoverable,
+    refines,
     replay,
     require,
     sometimes,
+    taken,
+    temporal,
     var,
     view,
 )
@@ -83,6 +86,7 @@ def test_a_loop_that_only_the_view_closes_is_replayed_and_says_so() -> None:
     assert [step.label for step in result.trace.steps] == ["write()", "write()", "copy()"]
     assert (result.trace.loop, list(result.trace.states())[-1]) == (1, {"leader": "2", "follower": "1"})
     assert "differ, but are equal under @view lag" in str(result)
+    assert result.sentence().endswith("2 steps can repeat forever under its view")
     assert replay(result.to_json(), Lag(window=2)).finding == result.finding
 
 
@@ -135,7 +139,7 @@ def test_a_step_that_keeps_the_view_is_a_loop(period: int, steps: int, is_real: 
     result = explore(Spin(period=period))
     assert result.trace is not None
     assert ([step.label for step in result.trace.steps], result.trace.loop) == (["turn()"] * steps, 0)
-    assert ("under @view" in str(result)) is not is_real
+    assert ("under @view" in str(result)) is ("under its view" in result.sentence()) is not is_real
 
 
 @pytest.mark.parametrize(("limit", "verdict"), [(None, Verdict.VIOLATED), (20, Verdict.UNDECIDED)])
@@ -151,7 +155,9 @@ def test_an_unreachable_goal_is_looked_for_without_the_view(limit: int | None, v
         def can_end(self) -> bool:
             return self.done
 
-    assert explore(Far()).verdict is verdict
+    result = explore(Far())
+    assert result.verdict is verdict
+    assert result.sentence().endswith("is unreachable under its view") is (limit is None)
 
 
 def test_a_goal_that_a_wrong_view_hides_is_not_reported_as_unreachable() -> None:
@@ -196,6 +202,63 @@ def test_step_properties_see_the_real_successor() -> None:
             return before(lambda: self.follower) <= self.follower
 
     assert explore(Monotonic()).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(("limit", "verdict"), [(20, Verdict.UNDECIDED), (10**9, Verdict.HOLDS)])
+def test_step_properties_are_audited(limit: int, verdict: Verdict) -> None:
+    class Small(Lag):
+        @every_step
+        def small(self) -> bool:
+            return before(lambda: self.follower) < limit
+
+    result = explore(Small())
+    assert result.verdict is verdict
+    assert ("merges states in which small() differs" in result.sentence()) is (limit == 20)
+
+
+@pytest.mark.parametrize(("limit", "verdict"), [(20, Verdict.UNDECIDED), (10**9, Verdict.HOLDS)])
+def test_refinement_is_audited(limit: int, verdict: Verdict) -> None:
+    class Count(Model):
+        n: int = var(0)
+
+        @action
+        def add(self) -> None:
+            require(self.n < limit)
+            self.n += 1
+
+    class Counts(Lag):
+        @refines(lambda _: Count())
+        def counts(self, spec: Count) -> None:
+            spec.n = self.follower
+
+    result = explore(Counts())
+    assert result.verdict is verdict
+    assert ("merges states in which counts" in result.sentence()) is (limit == 20)
+
+
+@pytest.mark.parametrize("limit", [1, 3])
+def test_a_step_that_changes_nothing_differs_from_one_that_changes_hidden_data(limit: int) -> None:
+    class Saturates(Spin):
+        ends_well = finish = None  # type: ignore[assignment]
+
+        def turn(self) -> None:
+            self.turns = min(self.turns + 1, limit)
+
+        @temporal
+        def keeps_turning(self) -> Any:
+            return always_eventually(taken(self.turn))
+
+    assert "undecided: @view progress merges states in which the step turn()" in str(explore(Saturates()))
+
+
+def test_a_view_without_return_is_named() -> None:
+    class Forgets(Lag):
+        in_sync = None  # type: ignore[assignment]
+
+        def lag(self) -> None:
+            abs(self.leader - self.follower)
+
+    assert explore(Forgets()).sentence().endswith("undecided: @view lag returns None in every state")
 
 
 def test_a_state_beyond_a_bound_stands_for_no_other() -> None:

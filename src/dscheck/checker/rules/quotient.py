@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from time import monotonic
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.views import VIEW, evaluate_message_view, evaluate_view, name_views
@@ -63,6 +63,12 @@ class Quotient:
                 pairs.append((number, representative))
                 self.merged.append(number)
         return pairs
+
+    @property
+    def is_always_none(self) -> bool:
+        """Whether the views of variables have returned nothing but None, as without a `return`."""
+        views = cast("Iterable[tuple[tuple[Hashable, ...], ...]]", self.representatives)
+        return bool(self._parts) and all(part is None for view in views for part in view[0])
 
     def is_within_bounds(self, state: State) -> bool:
         return all(self._system.run(tree, observe_state(state), ()).result for tree in self._bounds)

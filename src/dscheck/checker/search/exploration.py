@@ -328,6 +328,7 @@ class Exploration:
             frontier=report.frontier,
             pruned=report.pruned,
             merged=0 if self._quotient is None else len(self._quotient.merged),
+            rests_on_view=liveness is not None and liveness.rests_on_view,
             terminal_states=report.ended,
             actions=count_actions(system, report.taken),
             properties=properties,

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.slot import is_same_state
 from dscheck.checker.search.formulas import (
     FormulaEvidence,
     build_question,
@@ -50,6 +51,8 @@ class LivenessResult:
     """The properties that a depth or a @bound leaves undecided, each with the reason."""
     unconfirmed: str = ""
     """The property whose counterexample exists only under the @view."""
+    rests_on_view: bool = False
+    """Whether the violation is real only if states with the same @view behave alike."""
     vacuous: Mapping[str, str] = field(default_factory=dict)
     """The formulas that apply to no fair run, each with the reason."""
 
@@ -90,13 +93,14 @@ def check_liveness(
             if unchecked
             else _summarize(system, report, bounded=bounded)
         )
-    path, loop = report.trace, None
+    path, loop, rests_on_view = report.trace, None, False
     if report.cycle is not None:
         path, loop = [*path, *report.cycle], len(path) - 1
     if system.model.declared(VIEW):
         if (confirmed := confirm_path(system, trees[report.holding_count], path, loop)) is None:
             return LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
         path, loop = confirmed
+        rests_on_view = loop is None or not is_same_state(path[loop][2], path[-1][2])
     trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult(
         "violation",
@@ -104,6 +108,7 @@ def check_liveness(
         explain_liveness(system, trees[report.holding_count], path, loop),
         trace,
         report.stuck,
+        rests_on_view=rests_on_view,
     )
 
 

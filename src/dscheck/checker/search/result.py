@@ -65,6 +65,8 @@ class Result(ModelOutcome):
     """States not expanded because a @bound is false there."""
     merged: int = 0
     """States that are not expanded, and not among `states`, because an earlier state has their @view."""
+    rests_on_view: bool = False
+    """Whether the liveness counterexample is real only if states with the same @view behave alike."""
     terminal_states: int | None
     """Expanded states without a successor; None if not counted."""
     actions: Mapping[str, int | None]

@@ -225,6 +225,7 @@ def _format_violation(result: Result) -> str:
     assert finding is not None
     steps = len(result.trace.steps) if result.trace is not None else 0
     after = f"after {plural(steps, 'step')}" if steps else "at the start"
+    under = " under its view" if result.rests_on_view else ""
     match finding.kind:
         case "always" | "lemma":
             return f"{model} violates {_format_property(finding)}, {after}"
@@ -235,9 +236,9 @@ def _format_violation(result: Result) -> str:
         case "sometimes":
             return f"{model} never reaches {' and '.join(result.unreached)}{_format_range(result)}"
         case "recoverable":
-            return f"{model} violates {_format_property(finding)}: {after}, its goal is unreachable"
+            return f"{model} violates {_format_property(finding)}: {after}, its goal is unreachable{under}"
         case kind if kind in LIVENESS:
-            return f"{model} violates {_format_property(finding)}: {_format_lasso(result)}"
+            return f"{model} violates {_format_property(finding)}: {_format_lasso(result)}{under}"
         case "deadlock":
             return (
                 f"{model} deadlocks {after}: no action is enabled, and no @ends method marks the state "

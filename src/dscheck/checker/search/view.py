@@ -95,6 +95,10 @@ class ViewAudit:
     def find_doubt(self, request: Request, budget: Budget) -> Doubt | None:
         """Compare merged states, all or a sample, and then the states of a random walk beyond them."""
         random, merged = Random(request.seed), self._quotient.merged
+        if merged and self._quotient.is_always_none:
+            return Doubt(
+                f"{self._quotient.name} returns None in every state", "return what identifies a state"
+            )
         if request.audit == "none" or not merged:
             return None
         if request.audit == "sample" and len(merged) > _SAMPLE_SIZE:
@@ -128,17 +132,38 @@ class ViewAudit:
         results, expected = evaluate_properties(system, state), evaluate_properties(system, first)
         if trees := [tree for tree, result in results.items() if result != expected[tree]]:
             return self._describe(first, state, f"{system.instances[trees[0]].label()} differs")
-        mine, theirs = self._summarize(steps), self._summarize(self._list_steps(first))
+        first_steps = self._list_steps(first)
+        mine, theirs = self._summarize(state, steps), self._summarize(first, first_steps)
         if trees := [(mine | theirs)[outcome] for outcome in mine.keys() ^ theirs.keys()]:
             return self._describe(first, state, f"the step {system.instances[min(trees)].label()} differs")
+        if failed := set(self._iter_violated(state, steps)) ^ set(self._iter_violated(first, first_steps)):
+            return self._describe(first, state, f"{system.instances[min(failed)].label()} differs")
         return None
 
-    def _summarize(self, steps: list[EngineStep]) -> dict[Hashable, int]:
-        """Return a step to each successor's view. A step counts by itself if liveness may depend on it."""
+    def _iter_violated(self, state: State, steps: list[EngineStep]) -> Iterator[int]:
+        """Yield the step properties and the refinement mapping that one of these steps violates."""
+        system, spec = self._system, self._system.spec
+        successors = [after for _, _, after in steps if not is_same_state(state, after)]
+        for tree in system.trees("every_step"):
+            if not all(system.check_step(tree, state, after)[0] for after in successors):
+                yield tree
+        if spec is not None and successors:
+            start = system.abstract_state(state)
+            allowed = [start, *(after for _, _, after in iter_steps(spec, start, spec.trees(*STEPS)))]
+            for abstract in map(system.abstract_state, successors):
+                if not any(is_same_state(abstract, other) for other in allowed):
+                    yield from system.trees("refines")[:1]
+
+    def _summarize(self, state: State, steps: list[EngineStep]) -> dict[Hashable, int]:
+        """Return a step to each successor's view.
+
+        If liveness may depend on a step, it counts by itself, and so does whether it changes the state.
+        """
         outcomes: dict[Hashable, int] = {}
         for tree, _, after in steps:
             is_fair = self._needs_fairness and self._system.instances[tree].fairness != UNFAIR
-            outcomes[self._quotient.view_of(after), tree if is_fair or self._has_formulas else None] = tree
+            step = (tree, is_same_state(state, after)) if is_fair or self._has_formulas else None
+            outcomes[self._quotient.view_of(after), step] = tree
         return outcomes
 
     def _describe(self, first: State, second: State, difference: str) -> Doubt:
