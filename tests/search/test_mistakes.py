@@ -160,6 +160,7 @@ def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
         ("'red' in s.colours[True]", "which Colour excludes"),
         ("s.marks == {}", "`s.marks` is compared with `{}`"),
         ("s.phase == 'runing'", "which no step of the model assigns; did you mean 'running'?"),
+        ("s.role in ('leader' 'follower')", "is looked for in the string `'leaderfollower'`"),
         ("s.phase == s.phase", "`s.phase` is compared with itself"),
         ("not s.leads", "`s.leads` is always true: it is not called"),
         ("all(p.leads for p in sorted(self.servers))", "`p.leads` is always true"),

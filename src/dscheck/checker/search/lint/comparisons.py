@@ -57,6 +57,8 @@ class Comparisons:
             elif isinstance(operator, ast.In | ast.NotIn) and isinstance(right, _DISPLAY):
                 for other in right.elts:
                     yield from self._check_operand(method, left, method.infer(left), other)
+            elif isinstance(operator, ast.In | ast.NotIn) and isinstance(right, ast.Constant):
+                yield from self._check_substring(method, left, right)
             elif isinstance(operator, ast.In | ast.NotIn):
                 item_type = find_item_type(method.infer(right))
                 if item_type is not Any:
@@ -66,6 +68,14 @@ class Comparisons:
             match node:
                 case ast.Call(func=ast.Attribute(attr="in_flight"), args=[kind], keywords=keywords):
                     yield from self._check_wanted_fields(method, method.find_global(kind), keywords)
+
+    def _check_substring(self, method: Method, subject: ast.expr, text: ast.Constant) -> Iterator[str]:
+        """Check `x in "ab"`, which is what `x in ("a" "b")` means. A test of one letter may be on purpose."""
+        is_variable = _find_attribute(subject) in self._variables
+        if is_variable and any(len(word) > 1 and word in str(text.value) for word in self._reached):
+            yield method.warn(
+                text, f"{quote(subject)} is looked for in the string {quote(text)}; add a comma"
+            )
 
     def _check_wanted_fields(self, method: Method, cls: Any, keywords: list[ast.keyword]) -> Iterator[str]:
         for keyword in keywords if isinstance(cls, type) else ():
