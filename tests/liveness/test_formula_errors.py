@@ -117,6 +117,10 @@ def returned_by_a_lambda(m):
         (lambda m: goal(m) & None, "& was given None"),
         (lambda m: all_of(goal(m)), "write a generator of formulas"),
         (lambda m: all_of([lambda: j.done for j in m.all(Job)]), "all see the last value"),
+        (lambda m: all_of(map(eventually, [lambda: j.done for j in m.all(Job)])), "all see the last value"),
+        (lambda m: all_of(goal(m), goal(m)), "takes one generator"),
+        (lambda m: goal(m) >> goal(m), r"write implies\(f, g\)"),
+        (lambda m: eventually(lambda: implies(m.first.done, m.first.started)), "write `not a or b`"),
         (lambda m: eventually(lambda: m.first), "a condition of Claiming.claim returned"),
         (lambda m: eventually(lambda: m.all_done), r"\(\) after a method"),
         (lambda m: eventually(lambda: setattr(m.first, "done", True)), "must only read the state"),
@@ -168,6 +172,60 @@ class WithNot(Jobs):
 def test_a_function_that_python_would_take_for_true_is_refused(model):
     with pytest.raises(ModelError, match=r"claim, line \d+: a function is used as True or False"):
         explore(model())
+
+
+class TwoStatements(Jobs):
+    @temporal
+    def claim(self):
+        ~eventually(self.all_done)
+        return always(True)
+
+
+class UnusedLocal(Jobs):
+    @temporal
+    def claim(self):
+        never = always(lambda: False)  # noqa: F841
+        return always(True)
+
+
+class CalledStep(Jobs):
+    @temporal
+    def claim(self):
+        return always(enabled(self.cancel()))
+
+
+class TwoLambdas(Jobs):
+    @leads_to
+    def claim(self):
+        return (lambda: self.first.started), (lambda: self.first.done)
+
+
+@pytest.mark.parametrize(
+    ("model", "message"),
+    [
+        (TwoStatements, r"line \d+: this formula is not part of the result"),
+        (UnusedLocal, "not part of the result"),
+        (CalledStep, r"without calling it: enabled\(self\.cancel"),
+        (TwoLambdas, "leave out `lambda:`"),
+    ],
+)
+def test_mistakes_in_a_method(model, message):
+    with pytest.raises(ModelError, match=message):
+        explore(model())
+
+
+def test_a_formula_has_no_methods():
+    with pytest.raises(AttributeError, match="operators are functions"):
+        explore(claiming(lambda m: goal(m).implies(goal(m))))
+
+
+class Unmarked(Jobs):
+    def forgotten_formula(self):
+        return eventually(self.all_done)
+
+
+def test_a_formula_without_its_decorator_gets_a_warning():
+    assert any("is @temporal missing?" in warning for warning in explore(Unmarked()).warnings)
 
 
 def conditions(m, count):

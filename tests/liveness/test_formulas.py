@@ -85,6 +85,29 @@ def test_a_step_that_changes_nothing_is_neither_enabled_nor_taken():
     check(claiming(lambda m: always(implies(taken(m.cancel), lambda: m.second.started))), True)
 
 
+def test_the_explanation_says_that_a_step_changes_nothing():
+    result = check(claiming(lambda m: eventually(enabled(m.wait)), Clock), False)
+    assert reasons(result)[1][0].endswith("wait() passes its guards, but changes nothing")
+
+
+def test_equal_lambdas_are_fine_if_no_list_keeps_them():
+    def pairs(m):
+        jobs = m.all(Job)
+        return all_of(leads_to(lambda: a.done, lambda: a.started or b.done) for a in jobs for b in jobs)
+
+    def from_a_helper(m):
+        def is_done(j):
+            return lambda: j.done
+
+        return leads_to(is_done(m.first), always(is_done(m.first)))
+
+    def with_defaults(m):
+        return all_of([lambda a=a: a.done is m.first.done for a in m.all(Job) for _ in range(2)])
+
+    for formula in (pairs, from_a_helper, with_defaults):
+        check(claiming(formula), True)
+
+
 class Clock(Model):
     hour: int = var(0)
 

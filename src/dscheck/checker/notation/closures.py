@@ -57,6 +57,13 @@ def identify_closure(function: Callable[..., Any]) -> Hashable:
     return id(function.__code__), id(function.__globals__), tuple(map(id, values))
 
 
+def is_same_closure(first: FunctionType, second: FunctionType) -> bool:
+    """Return whether two functions share all their variables, and have no default arguments."""
+    if not first.__closure__ or first.__defaults__ or first.__kwdefaults__:
+        return False
+    return list(map(id, first.__closure__)) == list(map(id, second.__closure__ or ()))
+
+
 def needs_arguments(function: Callable[..., Any]) -> bool:
     """Return whether a function cannot be called without arguments."""
     try:

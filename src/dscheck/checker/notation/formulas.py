@@ -6,12 +6,19 @@ called in each state later. A formula is true or false at a position of a run: a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass
-from inspect import isfunction, ismethod
+from inspect import ismethod
+from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, Literal, NoReturn
+from weakref import WeakValueDictionary
 
-from dscheck.checker.notation.closures import freeze_closure, identify_closure, needs_arguments
+from dscheck.checker.notation.closures import (
+    freeze_closure,
+    identify_closure,
+    is_same_closure,
+    needs_arguments,
+)
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.run import current_run
@@ -59,6 +66,14 @@ class Formula:
 
     def __eq__(self, other: object) -> NoReturn:
         raise ModelError("temporal formulas cannot be compared; write implies(a, b) & implies(b, a)")
+
+    def __rshift__(self, other: object) -> NoReturn:
+        raise ModelError("formulas have no >>; write implies(f, g) or leads_to(f, g)")
+
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> NoReturn:
+            raise AttributeError(f"a formula has no `{name}`; operators are functions, as in implies(f, g)")
 
     __hash__ = object.__hash__
 
@@ -115,6 +130,7 @@ class FormulaScope:
     def __init__(self, model: Model, name: str) -> None:
         self.model, self.name = model, name
         self._atoms: dict[Hashable, Atom] = {}
+        self._originals: WeakValueDictionary[Hashable, FunctionType] = WeakValueDictionary()
 
     def intern(self, identity: Hashable, atom: Atom) -> Atom:
         """Return the first atom with this identity."""
@@ -129,8 +145,19 @@ class FormulaScope:
         if problem := _find_condition_problem(value):
             raise ModelError(f"{self.name}: {caller} was given {problem}")
         assert callable(value)
+        if isinstance(value, FunctionType):
+            self._reject_late_binding(value, caller)
         function = freeze_closure(value)
         return self.intern(identify_closure(function), Condition(function))
+
+    def _reject_late_binding(self, function: FunctionType, caller: str) -> None:
+        """Reject a lambda if another one from the same loop is still stored, and sees the same values."""
+        other = self._originals.setdefault(identify_closure(function), function)
+        if other is not function and is_same_closure(other, function):
+            raise ModelError(
+                f"{self.name}: the lambdas given to {caller} all see the last value of their loop's "
+                "variable; write a generator instead of a list, or now(lambda: ...) in the list"
+            )
 
 
 def _find_condition_problem(value: object) -> str:
@@ -185,6 +212,8 @@ def now(condition: Callable[[], bool]) -> Formula:
 
 def implies(premise: Operand, conclusion: Operand) -> Formula:
     """Return the formula that the conclusion holds if the premise does. (TLA+: =>.)"""
+    if type(premise) is type(conclusion) is bool and not isinstance(current_run(), FormulaScope):
+        raise ModelError("implies(...) is for @temporal methods; between conditions, write `not a or b`")
     return combine("implies", "implies(...)", premise, conclusion)
 
 
@@ -193,31 +222,26 @@ def until(meanwhile: Operand, goal: Operand) -> Formula:
     return combine("until", "until(...)", meanwhile, goal)
 
 
-def all_of(operands: Iterable[Operand]) -> Formula:
+def all_of(operands: Iterable[Operand], *others: NoReturn) -> Formula:
     """Return the conjunction: ``all_of(eventually(lambda: j.done) for j in self.all(Job))``."""
-    return combine("and", "all_of(...)", *_collect(operands, "all_of(...)"))
+    return combine("and", "all_of(...)", *_collect(operands, others, "all_of(...)"))
 
 
-def any_of(operands: Iterable[Operand]) -> Formula:
+def any_of(operands: Iterable[Operand], *others: NoReturn) -> Formula:
     """Return the disjunction: ``any_of(always(lambda: s.up) for s in self.all(Server))``."""
-    return combine("or", "any_of(...)", *_collect(operands, "any_of(...)"))
+    return combine("or", "any_of(...)", *_collect(operands, others, "any_of(...)"))
 
 
-def _collect(operands: Iterable[Operand], caller: str) -> list[Formula]:
+def _collect(operands: Iterable[Operand], others: tuple[object, ...], caller: str) -> list[Formula]:
     """Convert each operand before the loop that yields them goes on, and changes its variables."""
     scope = require_scope(caller)
+    if others:
+        raise ModelError(f"{scope.name}: {caller} takes one generator; join single formulas with & or |")
     if not isinstance(operands, Iterable):
         raise ModelError(
             f"{scope.name}: {caller} was given {describe_value(operands)}; write a generator of formulas, as "
             "in `eventually(lambda: j.done) for j in self.all(Job)`"
         )
-    if isinstance(operands, Collection):
-        closures = [identify_closure(operand) for operand in set(filter(isfunction, operands))]
-        if len(set(closures)) < len(closures):
-            raise ModelError(
-                f"{scope.name}: the lambdas in {caller} all see the last value of their loop's variable; "
-                "write a generator instead of a list, or now(lambda: ...) in the list"
-            )
     return [scope.to_formula(operand, caller) for operand in operands]
 
 

@@ -23,7 +23,10 @@ _ATOMICITY_ADVICE = (
     "must run atomically; write it without `yield`, `async` and `await`, as several actions if necessary"
 )
 _STACKING_ADVICE = {
-    (outer, inner): f"decorators do not nest: write @{combined} alone, or two methods for two properties"
+    (
+        outer,
+        inner,
+    ): f"decorators do not nest: write @{combined} alone, two methods, or a @temporal formula"
     for outer, inner, combined in (
         ("always", "eventually", "always_eventually"),
         ("eventually", "always", "eventually_always"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
+from inspect import isfunction
 from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeVar, cast, overload
 
 from dscheck.checker.notation.closures import needs_arguments
@@ -310,6 +311,11 @@ def evaluate_property(declared: Declared, model: Model, args: Sequence[Any]) -> 
         raise ModelError(
             f"{declared} returned {describe_value(result)}; @leads_to needs two conditions, as in `return "
             "c.requested, c.served`"
+        )
+    if all(map(isfunction, result)):
+        raise ModelError(
+            f"{declared} returned two functions; leave out `lambda:`, or mark it @temporal and return "
+            "leads_to(lambda: ..., lambda: ...)"
         )
     cause, effect = (to_bool(part, declared) for part in result)
     return 2 * cause + effect

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.formulas import Atom, Compound, Condition, Formula, StepTest
+from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import CONDITION
 from dscheck.checker.rules.slot import State, is_same_state
 from dscheck.checker.rules.tracked_run import observe_state
@@ -187,10 +188,23 @@ class LassoValues:
         if isinstance(formula, StepTest) and formula.test == "taken":
             where = f"in step {position + 1}" if position + 1 < len(self._path) else "while the run stutters"
         text = f"{format_formula(formula)} is {str(value).lower()} {where}"
+        if not value and (step := self._find_idle_step(formula, position)):
+            return Reason(f"{text}: {step} passes its guards, but changes nothing")
         if not isinstance(formula, Condition):
             return Reason(text)
         with self._system.reading(self._path[position][2]):
             return Reason(text, list_condition_values(formula.function, value=value))
+
+    def _find_idle_step(self, atom: Formula, position: int) -> str:
+        """Return the label of a matching step that is not enabled only because it would stutter, if any."""
+        if not isinstance(atom, StepTest) or atom.test != "enabled":
+            return ""
+        _, _, state = self._path[position]
+        for tree in find_matching_trees(self._system, atom):
+            passes = any(run.leaf != DISABLED for run in self._system.runs(tree, state))
+            if passes and not self._is_enabled(tree, state):
+                return self._system.instances[tree].label()
+        return ""
 
 
 def _negate(values: list[bool]) -> list[bool]:

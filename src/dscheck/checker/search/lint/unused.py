@@ -8,6 +8,7 @@ from difflib import get_close_matches
 from inspect import isfunction
 from typing import Final
 
+from dscheck.checker.notation.formula_source import is_formula
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.source import read_source
 from dscheck.checker.notation.variables import variables_of
@@ -81,6 +82,8 @@ def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
         match node:
             case ast.Call(func=ast.Name("require")) | ast.Attribute(ctx=ast.Store()):
                 return "is @action or @receive missing?"
+            case ast.Return(value=ast.expr() as value) if is_formula(value):
+                return "is @temporal missing?"
             case ast.Return(value=ast.expr() as value) if is_boolean(value):
                 return "is @always or another decorator missing?"
     return ""
