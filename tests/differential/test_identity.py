@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from differential.agreement import DIRECT_MODES
-from dscheck import HiddenState, Model, Verdict, action, always, each, explore, require, var
+from dscheck import HiddenState, Model, Verdict, action, always, choose, each, explore, require, var
 from oracle import search
 from sampling import scale_count
 
@@ -30,6 +30,7 @@ STEPS: dict[str, Callable[[Any, int], object]] = {
     "fill a table": lambda m, n: m.table.__setitem__(n, Entry(0)),
     "select": lambda m, n: setattr(m, "current", m.log[n] if n < len(m.log) else NOTHING),
     "remove the selected": lambda m, _: setattr(m, "log", [one for one in m.log if one is not m.current]),
+    "remove and deselect": lambda m, n: (STEPS["remove the selected"](m, n), setattr(m, "current", NOTHING)),
 }
 PROPERTIES: dict[str, Callable[[Any], bool]] = {
     "list": lambda m: all(a is b or a != b for a in m.log for b in m.log),
@@ -96,8 +97,57 @@ def test_a_duplicate_that_the_search_would_miss_is_refused(direct: Any) -> None:
 @pytest.mark.parametrize("direct", DIRECT_MODES)
 @pytest.mark.parametrize("checked", ["list", "ends", "constant"])
 def test_a_model_whose_objects_are_those_of_python_holds(checked: str, direct: Any) -> None:
-    result = explore(build(("append if new", "select", "remove the selected"), checked), direct=direct)
+    result = explore(build(("append if new", "select", "remove and deselect"), checked), direct=direct)
     assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
+
+
+@pytest.mark.parametrize("direct", DIRECT_MODES)
+@pytest.mark.parametrize("order", [(True, False), (False, True)])
+@pytest.mark.parametrize("source", ["variable", "constant", "setup"])
+def test_states_that_differ_only_in_aliasing_are_both_compared(source: str, order: Any, direct: Any) -> None:
+    class Aliases(Model):
+        first: Entry | None = var(None)
+        second: Entry | None = var(None)
+
+        def setup(self) -> None:
+            if source == "setup":
+                self.assign()
+
+        def original(self) -> Entry | None:
+            return NOTHING if source == "constant" else self.first
+
+        @action
+        def assign(self) -> None:
+            if self.first is None:
+                self.first = Entry(9)
+                self.second = self.original() if choose(order) else Entry(9)
+
+        @always
+        def are_one_object(self) -> bool:
+            return self.first is None or self.second is self.original()
+
+    outcome = find_verdict(Aliases(), direct)
+    assert outcome is None or outcome[0] is Verdict.VIOLATED
+
+
+def test_a_removed_record_is_not_the_equal_one_that_replaces_it() -> None:
+    assert find_verdict(build(("append if new", "select", "remove the selected"), "ends"), "off") is None
+
+
+def test_records_in_sets_give_a_warning() -> None:
+    class Seen(Model):
+        current: Entry = var(NOTHING)
+        seen: set[Entry] = var(set())
+
+        @action
+        def see(self) -> None:
+            self.seen.add(self.current)
+
+        @always
+        def holds(self) -> bool:
+            return self.current is NOTHING
+
+    assert "holds applies `is` to values" in str(explore(Seen()))
 
 
 def test_a_checkpoint_keeps_its_direct_runs_and_gives_a_warning(tmp_path: Path) -> None:

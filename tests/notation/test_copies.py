@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from copy import copy, deepcopy
 from dataclasses import asdict, dataclass
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from dscheck import (
     Counter,
+    DscheckError,
     Message,
     Model,
     ModelError,
@@ -154,6 +157,54 @@ def run(check: Callable[[Any, Server], object], direct: Any) -> Any:
 def test_as_in_python(check: Callable[[Any, Server], bool], direct: str) -> None:
     result = run(check, direct)
     assert result.verdict is Verdict.HOLDS, result
+
+
+@pytest.mark.parametrize("direct", ["on", "off"])
+@pytest.mark.parametrize("passes", [True, False])
+@pytest.mark.parametrize(
+    ("store", "name"),
+    [
+        (lambda s: setattr(s, "leader", Lease(deepcopy(s))), "Server.leader"),
+        (lambda s: setattr(s, "log", deepcopy([s])), "Server.log"),
+        (lambda s: s.log.append(copy(s)), "Server.log"),
+        (lambda s: s.log.extend([copy(s)]), "Server.log"),
+        (lambda s: s.votes.add(deepcopy(s)), "Server.votes"),
+        (lambda s: s.send(s, Hello(about=deepcopy(s))), "Hello"),
+    ],
+)
+def test_a_stored_copy_gives_a_warning(store: Any, name: str, passes: bool, direct: str) -> None:
+    result = run(lambda _, s: store(s) or passes, direct)
+    assert result.verdict is (Verdict.HOLDS if passes else Verdict.VIOLATED)
+    [warning] = [warning for warning in result.warnings if "copy" in warning]
+    assert warning.startswith(f"a copy of a node is stored in {name},")
+
+
+def test_a_copy_that_is_not_stored_gives_no_warning() -> None:
+    def check(_: Cluster, s: Server) -> bool:
+        old = deepcopy(s)
+        change(s)
+        s.term = old.term
+        old.send(old, Hello(about=s))
+        return old in s.votes and old in s.log and s.log == [old]
+
+    result = run(check, "off")
+    assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
+
+
+def test_a_checkpoint_from_before_nodes_were_copied_is_refused_and_kept(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = type("Checked", (Cluster,), {"check": deep_copy_keeps_everything})
+    with monkeypatch.context() as patch:
+        patch.setattr("dscheck.checker.notation.nodes.copy_node", lambda node, *_, **__: node)
+        explore(model(), checkpoint=tmp_path, properties=())
+    manifest = json.loads((tmp_path / "search.json").read_text())
+    del manifest["revision"]
+    (tmp_path / "search.json").write_text(json.dumps(manifest))
+    files = {file: file.read_bytes() for file in tmp_path.iterdir()}
+    with pytest.raises(DscheckError, match="Checked copies nodes, and this search began with a release in"):
+        explore(model(), checkpoint=tmp_path, properties=())
+    assert {file: file.read_bytes() for file in tmp_path.iterdir()} == files
 
 
 @pytest.mark.parametrize("direct", ["on", "off"])

@@ -90,6 +90,26 @@ def test_a_loop_that_only_the_view_closes_is_replayed_and_says_so() -> None:
     assert replay(result.to_json(), Lag(window=2)).finding == result.finding
 
 
+def test_a_loop_over_a_growing_list_is_replayed_only_while_the_list_is_short() -> None:
+    class Grows(Model):
+        log: list[int] = var([])
+
+        @action
+        def append(self) -> None:
+            self.log.append(0)
+            assert len(self.log) < 200
+
+        @eventually
+        def is_emptied(self) -> bool:
+            return 1 in self.log
+
+        @view
+        def parity(self) -> int:
+            return len(self.log) % 2
+
+    assert explore(Grows()).sentence().endswith("2 steps can repeat forever under its view")
+
+
 class Tired(Lag):
     """The view hides that the leader stops writing."""
 
@@ -249,6 +269,20 @@ def test_a_step_that_changes_nothing_differs_from_one_that_changes_hidden_data(l
             return always_eventually(taken(self.turn))
 
     assert "undecided: @view progress merges states in which the step turn()" in str(explore(Saturates()))
+
+
+def test_step_properties_are_audited_on_steps_that_change_nothing() -> None:
+    class Stalls(Spin):
+        ends_well = finish = None  # type: ignore[assignment]
+
+        def turn(self) -> None:
+            self.turns = min(self.turns + 1, 5)
+
+        @every_step
+        def grows(self) -> bool:
+            return before(lambda: self.turns) < self.turns
+
+    assert "merges states in which grows() differs" in explore(Stalls()).sentence()
 
 
 def test_a_view_without_return_is_named() -> None:

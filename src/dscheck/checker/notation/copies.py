@@ -16,6 +16,7 @@ from dscheck.checker.notation.run import current_run
 from dscheck.common.user_frames import is_user_code
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.run import Collection, Place
     from dscheck.checker.notation.variables import Variable
 
 _KEPT_MEMBERS: Final = ("__qualname__", "__module__")
@@ -64,9 +65,19 @@ def _copy_class(cls: type) -> type:
     return type(cls)(cls.__name__, (NodeCopy, cls), members)
 
 
-def restore_nodes(value: Any) -> Any:
-    """Return a value that is about to be stored or sent, with each copy of a node replaced by that node."""
+def restore_nodes(value: Any, stored_in: Place | Collection | type | None = None) -> Any:
+    """Return a value with each copy of a node replaced by that node.
+
+    `stored_in` is the variable or the message class that will hold it, and thus lose the copy's values.
+    """
     run = current_run()
     if run is None or not run.has_copies:
         return value
-    return rebuild(value, lambda part: part._original if isinstance(part, NodeCopy) else part)
+    restored = rebuild(value, lambda part: part._original if isinstance(part, NodeCopy) else part)
+    if restored is not value and stored_in is not None:
+        run.stored_copies |= {_name_holder(stored_in)}
+    return restored
+
+
+def _name_holder(holder: Place | Collection | type) -> str:
+    return holder.__name__ if isinstance(holder, type) else f"{type(holder.owner).__name__}.{holder.name}"

@@ -44,6 +44,8 @@ class Layout:
         """The place of each node's up flag; empty without a restart budget."""
         self.partition: Place | None = None
         """Holds one side of the partition (a frozenset of nodes) or None; exists only with its budget."""
+        self.repeated_starts: list[InitialState] = []
+        """The results of `setup` that equal an earlier one, but may share other objects."""
         self.starts: list[InitialState] = []
         """The initial states, filled in by set-up."""
         self.lock = RLock()

@@ -111,9 +111,9 @@ class Node(Ranked, VariableOwner):
             )
         self.layout.check_present(self)
         self.layout.check_present(to)
-        src = None if m._is_anonymous else self
+        m, to = restore_nodes(m, type(m)), restore_nodes(to)
+        src = None if m._is_anonymous else restore_nodes(self)
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
-        addressed = restore_nodes(addressed)
         check_value(addressed, f"{self.name}.send(...)")
         run.send(addressed)
         if not self._model.in_setup:

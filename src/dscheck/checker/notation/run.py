@@ -124,6 +124,9 @@ class Run(ABC):
     has_copies = False
     """Whether the method has copied a node."""
 
+    stored_copies: frozenset[str] = frozenset()
+    """The names of the variables and message classes in which the method has stored a copy of a node."""
+
     def note_copy(self) -> None:
         """Prepare for copies of nodes, which must not get into the state."""
         self.has_copies = True

@@ -108,7 +108,9 @@ def _mutating_method(name: str) -> Any:
 def _comparison_method(name: str) -> Any:
     """Make a method that forwards to the built-in comparison `name`."""
     return lambda self, other: (
-        self._observe(name, self._to_items(other)) if self._is_same_class(other) else NotImplemented
+        self._observe(name, self._to_items(other, is_stored=False))
+        if self._is_same_class(other)
+        else NotImplemented
     )
 
 
@@ -225,11 +227,11 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
         self.clear()
         self.extend(items)
 
-    def _to_items(self, iterable: Iterable[Any]) -> Items:
+    def _to_items(self, iterable: Iterable[Any], *, is_stored: bool = True) -> Items:
         """Convert an iterable argument to Items."""
         if isinstance(iterable, TrackedSequence):
             return iterable.items()
-        return freeze_items(values.in_order(iterable), self._place)
+        return freeze_items(values.in_order(iterable), self._place, self._place if is_stored else None)
 
     def _observe(self, name: str, *arguments: Any) -> Any:
         """Call a reading method, observing only its result or exception."""
@@ -246,6 +248,8 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
 
     def _mutate(self, name: str, *arguments: Any) -> Any:
         """Call a mutating method as a blind update, observing only its result or exception."""
+        if name != "remove" and require_run(self._place).has_copies:
+            arguments = restore_nodes(arguments, self._place)
         call = self._make_call(name, arguments)
         result = (
             self._unwrap_result(call.evaluate(_EMPTY))
@@ -341,14 +345,14 @@ def _cached_call(builtin_class: type[Any], name: str, *positions: int) -> _Metho
     return _MethodCall(builtin_class, name, positions)
 
 
-def freeze_items(container: Any, context: object) -> Items:
+def freeze_items(container: Any, context: object, stored_in: Place | None = None) -> Items:
     """Convert a list or deque to Items, and check that every item is a valid value."""
     if isinstance(container, deque) and container.maxlen is not None:
         raise ModelError(
             f"{context}: a deque variable cannot have a maxlen, because the state does not store it; write "
             "deque(...) without one, and call popleft() when it is full"
         )
-    items = Items(restore_nodes(tuple(container)))
+    items = Items(restore_nodes(tuple(container), stored_in))
     values.check_value(items.items, context)
     return items
 

@@ -178,7 +178,7 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
 
     def _validate(self, elements: Iterable[Any]) -> list[Any]:
         """Return the elements as a list, and check that the set can hold each."""
-        checked = list(restore_nodes(tuple(in_order(elements))))
+        checked = list(restore_nodes(tuple(in_order(elements)), self._collection))
         for element in checked:
             values.check_value(element, f"element of {self._name}")
             if not self._can_hold(element):

@@ -46,7 +46,8 @@ def set_up(model: Model) -> None:
         shared = attributes
         start = InitialState(run.changes(), tuple(run.sent))
         changed = frozenset((place, values.key(value)) for place, value in start.values.items())
-        starts.setdefault((changed, values.key(start.sent)), start)
+        if starts.setdefault((changed, values.key(start.sent)), start) is not start:
+            layout.repeated_starts.append(start)
     layout.starts = list(starts.values())
     vars(model)["_setup_run"] = None
     for owner in (model, *layout.nodes):

@@ -112,14 +112,15 @@ class Variable:
         place = owner.layout.place(owner, self.name, key)
         run = require_run(place)
         if run.has_copies:
-            value = restore_nodes(value)
+            value = restore_nodes(value, place)
         run.check_value(place, value)
         run.write(place, value)
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Validate `value`, and return the object that the variable holds after it is assigned."""
-        values.check_value(value, owner.layout.place(owner, self.name, key))
-        return restore_nodes(value)
+        place = owner.layout.place(owner, self.name, key)
+        values.check_value(value, place)
+        return restore_nodes(value, place)
 
     def present(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Return the result of reading the variable after `value` was assigned."""
@@ -261,7 +262,7 @@ class SequenceVariable(ObjectVariable):
         self, owner: Any, held: TrackedSequence | BorrowedSequence, key: Hashable = None
     ) -> Callable[[], None]:
         place = owner.layout.place(owner, self.name, key)
-        items = freeze_items(held.to_builtin(), place)
+        items = freeze_items(held.to_builtin(), place, place)
         return lambda: require_run(place).write(place, items)
 
 

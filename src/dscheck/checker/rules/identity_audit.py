@@ -2,14 +2,15 @@
 
 A state does not record whether two equal values are one object. So a search uses whichever object it saw
 first, and direct runs see other objects than tracked ones. The audit has two stages. It repeats some runs
-once with all equal values shared and once with none, to find a method that depends on that. If there is one,
-it searches again with the very objects that Python would have, and compares each run with the tracked one.
+with all equal values shared, with none, and with the stored objects, to find a method that depends on that.
+If there is one, it searches again with the very objects that Python would have, and compares each run with
+the tracked one.
 """
 
 from __future__ import annotations
 
-from collections import Counter, deque
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice, pairwise
 from typing import TYPE_CHECKING, Any, Final
@@ -88,6 +89,8 @@ class IdentityAudit:
         self._system = system
         self._counts: Counter[str] = Counter()
         self._samples: list[tuple[int, State]] = []
+        self._constants: dict[int, Any] = {}
+        """The objects that no run has created, by id. A method may compare a value with one of them."""
 
     def sample(self, tree: int, state: State) -> None:
         """Keep the runs number 1, 2, 3, 4, 6, 8, 12, 16, ... of each method."""
@@ -118,9 +121,10 @@ class IdentityAudit:
             if budget.is_expired:
                 break
             for picks in self._list_picks(tree, state):
-                runs = (_ObjectRun(system, state, read, picks) for read in (read_shared, _read_fresh))
-                first, second = (self._perform(tree, state, run) for run in runs)
-                if not _is_same_outcome(first, second):
+                reads = (_read_fresh, read_shared, _read_stored)
+                runs = (_ObjectRun(system, state, read, picks) for read in reads)
+                first, *others = (self._perform(tree, state, run) for run in runs)
+                if not all(_is_same_outcome(first, other) for other in others):
                     return system.instances[tree].name
         return ""
 
@@ -153,32 +157,60 @@ class IdentityAudit:
         return system.encoding.slots.apply(state, *run.effects()) if instance.kind in STEPS else int(result)
 
     def compare_with_python(self, budget: Budget) -> bool:
-        """Search with Python's own objects; return whether that has covered all states.
+        """Search with Python's own objects; return whether that has covered all states and objects.
+
+        Equal states are distinct here if other values in them are one object.
 
         Raises:
             HiddenState: a tracked run has another outcome.
         """
         system = self._system
         queue = deque(self._list_starts())
-        seen, runs = {_trim(visit.state) for visit in queue}, 0
+        self._constants = {id(part): part for visit in queue for part in _list_parts(visit.objects.values())}
+        seen, runs = set(map(self._identify, queue)), 0
         while queue:
             if runs > _MAX_COMPARED_RUNS or budget.is_expired:
                 return False
             visit = queue.popleft()
             runs += len(system.instances)
             for successor in self._expand(visit):
-                if _trim(successor.state) not in seen:
-                    seen.add(_trim(successor.state))
+                if (identity := self._identify(successor)) not in seen:
+                    seen.add(identity)
                     queue.append(successor)
-        return True
+        return not self._has_untraced_objects()
+
+    def _has_untraced_objects(self) -> bool:
+        """Return whether there are messages, or records as keys or in sets. Their objects are not traced."""
+        has_messages = any(instance.delivery is not None for instance in self._system.instances)
+        return has_messages or any(is_rebuilt(slot.place.key) for slot in self._system.encoding.slots.all())
+
+    def _identify(self, visit: _Visit) -> Hashable:
+        """Return a state with its aliasing: for each object in it, the places and positions that hold it."""
+        holders: defaultdict[int, set[tuple[Place, int]]] = defaultdict(set)
+        for place, value in visit.objects.items():
+            for position, part in enumerate(_list_parts([value])):
+                holders[id(part)].add((place, position))
+        aliasing = ((id_ if id_ in self._constants else None, frozenset(at)) for id_, at in holders.items())
+        return _trim(visit.state), frozenset(aliasing)
+
+    def _note_constants(self, tree: int, visit: _Visit, run: _ObjectRun) -> None:
+        """Repeat a run, and keep the objects that it writes both times and did not take from the state."""
+        if not (written := _list_parts(run.objects.values())):
+            return
+        again = self._start_run(visit, run.picks)
+        self._perform(tree, visit.state, again)
+        reused = set(map(id, _list_parts(again.objects.values())))
+        reused -= set(map(id, _list_parts(visit.objects.values())))
+        self._constants |= {id(part): part for part in written if id(part) in reused}
 
     def _list_starts(self) -> Iterator[_Visit]:
-        system = self._system
+        system, layout = self._system, self._system.model.layout
         for state in system.initial:
             values = {place: key(value) for place, value in system.view(state).variables()}
-            starts = (start.values for start in system.model.layout.starts)
-            same = (start for start in starts if all(values[place] == key(start[place]) for place in start))
-            yield _Visit(state, max(same, key=len, default={}), ())
+            starts = (start.values for start in (*layout.starts, *layout.repeated_starts))
+            same = [start for start in starts if all(values[place] == key(start[place]) for place in start)]
+            longest = max(map(len, same), default=0)
+            yield from (_Visit(state, start, ()) for start in same or [{}] if len(start) == longest)
 
     def _expand(self, visit: _Visit) -> Iterator[_Visit]:
         """Compare the runs of all predicates and steps in a state, and yield its successors."""
@@ -193,6 +225,7 @@ class IdentityAudit:
                 run, after = self._start_run(visit, tracked.run.picks), self._outcome_of(tree, state, tracked)
                 self._compare(tree, visit, run, after)
                 if isinstance(after, list):
+                    self._note_constants(tree, visit, run)
                     label = system.instances[tree].label(tracked.run.delivered)
                     successor = _Visit(after, visit.objects | run.objects, (*visit.labels, label))
                     self._compare_step_properties(visit, successor)
@@ -228,6 +261,25 @@ class IdentityAudit:
             f"one object (`is` or `id`), which is not in the state: {when}, Python gives another result than "
             f"the search; {IDENTITY_ADVICE}"
         )
+
+
+def _list_parts(values: Iterable[Any]) -> list[Any]:
+    """Return the records, tuples and frozensets in these values."""
+    parts = []
+
+    def collect(part: Any) -> Any:
+        if is_rebuilt(part):
+            parts.append(part)
+        return part
+
+    for value in values:
+        for item in value if type(value) is Items else [value]:
+            rebuild(item, collect)
+    return parts
+
+
+def _read_stored(_: Place, value: Any) -> Any:
+    return value
 
 
 def _read_fresh(_: Place, value: Any) -> Any:

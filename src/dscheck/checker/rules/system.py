@@ -111,6 +111,10 @@ class System:
         self.direct = DirectRunner(self, direct)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.identity_audit = IdentityAudit(self)
+        self.has_copies = False
+        """Whether a run has copied a node."""
+        self.stored_copies: set[str] = set()
+        """The variables and message classes in which a run has stored such a copy."""
         self._seed = seed
         self._permutations: PermutationTables | None = None
         self._deliverable: dict[Hashable, Message] = {}
@@ -292,6 +296,9 @@ class System:
             raise hidden_state_error(
                 instance, f"it made {len(recorder.picks)} choices where it made {len(picks)} before"
             )
+        if run.has_copies:
+            self.has_copies = True
+            self.stored_copies |= run.stored_copies
         if isinstance(run, RefinementRun):
             self.claim_places(tree, run.abstract.touched())
         elif leaf >= 0:

@@ -176,6 +176,11 @@ class Checkpoint:
         return "encoding" not in self._manifest
 
     @property
+    def predates_node_copies(self) -> bool:
+        """Whether the search began with release 0.2.0 or earlier, whose manifests name no revision."""
+        return "revision" not in self._manifest
+
+    @property
     def engine_options(self) -> dict[str, Any]:
         """The keyword arguments that make the engine write the journal."""
         return {"journal": self._journal, "sync_seconds": self._interval}
@@ -193,6 +198,12 @@ def storage_options(
         if checkpoint is not None:
             checkpoint.upgrade()
     except ModelChanged as error:
+        if checkpoint is not None and checkpoint.predates_node_copies and system.has_copies:
+            raise OutdatedCheckpointError(
+                f"{type(system.model).__name__} copies nodes, and this search began with a release in which "
+                "`copy` and `deepcopy` returned the node itself, so its states may be wrong; start a new "
+                "search in another folder"
+            ) from None
         raise OutdatedCheckpointError(
             f"{type(system.model).__name__} has changed since this search began: "
             f"{_describe_change(error, system)}; start a new search in another folder"

@@ -329,6 +329,7 @@ class Exploration:
             pruned=report.pruned,
             merged=0 if self._quotient is None else len(self._quotient.merged),
             rests_on_view=liveness is not None and liveness.rests_on_view,
+            stored_copies=tuple(sorted(system.stored_copies)),
             terminal_states=report.ended,
             actions=count_actions(system, report.taken),
             properties=properties,

@@ -85,6 +85,8 @@ class Result(ModelOutcome):
     """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
     untested_durable: tuple[str, ...] = ()
     """Variables declared with `durable`, if no node could crash."""
+    stored_copies: tuple[str, ...] = ()
+    """The variables and message classes in which a copy of a node was stored, as the node itself."""
     stuck: int
     """States from which the goal of the violated @recoverable property is unreachable."""
     counts: Mapping[str, int | None]

@@ -97,6 +97,11 @@ def format_warnings(result: Result) -> Iterator[str]:
                 f"{_abbreviate_names(result.growing)} kept growing and may be unbounded: "
                 "add a require(...) or a @bound, or pass --depth N"
             )
+    if result.stored_copies:
+        yield (
+            f"a copy of a node is stored in {_abbreviate_names(result.stored_copies)}, where it is the node "
+            "itself and changes with it: store its values instead or, as a name, the node without a copy"
+        )
     if result.trace_unminimized and result.trace is None:
         yield "a violation exists, but the search stopped before finding its trace: raise the limits"
     elif result.trace_unminimized:

@@ -143,7 +143,7 @@ class ViewAudit:
     def _iter_violated(self, state: State, steps: list[EngineStep]) -> Iterator[int]:
         """Yield the step properties and the refinement mapping that one of these steps violates."""
         system, spec = self._system, self._system.spec
-        successors = [after for _, _, after in steps if not is_same_state(state, after)]
+        successors = [after for _, _, after in steps]
         for tree in system.trees("every_step"):
             if not all(system.check_step(tree, state, after)[0] for after in successors):
                 yield tree

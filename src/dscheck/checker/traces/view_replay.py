@@ -7,6 +7,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import COUNTED
+from dscheck.checker.notation.sequences import Items
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.quotient import Quotient
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
 
 _REPLAYED_STEPS: Final = 1_000
 """A loop is repeated for about this many steps, and at least twice."""
+_MAX_GROWTH: Final = 100
+"""It ends earlier once lists, tuples and the like have gained this many items, which slow down each step."""
 _IGNORED_KINDS: Final = ("bound", "sometimes", COUNTED, "every_step")
 """The predicates in which states with the same view may differ."""
 
@@ -66,14 +69,22 @@ class ViewReplay:
         expected = [(tree, self._observe(after)) for tree, _, after in steps]
         enabled = [self._count_enabled(after) for _, _, after in steps]
         rounds = max(2, _REPLAYED_STEPS // len(steps))
+        max_items = self._count_items(state) + _MAX_GROWTH
         for number in range(2, rounds + 1):
             if (taken := self._follow(state, expected)) is None:
                 return False
-            is_compared = number.bit_count() == 1 or number == rounds
+            state = taken[-1][2]
+            is_last = number == rounds or self._count_items(state) >= max_items
+            is_compared = number.bit_count() == 1 or is_last
             if is_compared and [self._count_enabled(after) for _, _, after in taken] != enabled:
                 return False
-            state = taken[-1][2]
+            if is_last:
+                break
         return True
+
+    def _count_items(self, state: State) -> int:
+        values = (value for _, value in self._system.view(state).variables())
+        return sum(len(value) for value in values if isinstance(value, Items | tuple | frozenset))
 
     def _observe(self, state: State) -> Hashable:
         return self._quotient.view_of(state), tuple(evaluate_properties(self._system, state).values())
