@@ -189,7 +189,7 @@ class PlainSequence(TrackedSequence):
     def items(self) -> Items:
         return Items(tuple(self.content))
 
-    def _to_items(self, iterable: Iterable[Any]) -> Any:
+    def _to_items(self, iterable: Iterable[Any], *, is_stored: bool = True) -> Any:
         return self.builtin_class(in_order(iterable))
 
     def _observe(self, name: str, *arguments: Any) -> Any:
