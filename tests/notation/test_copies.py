@@ -179,6 +179,43 @@ def test_a_stored_copy_gives_a_warning(store: Any, name: str, passes: bool, dire
     assert warning.startswith(f"a copy of a node is stored in {name},")
 
 
+class ReadsStoredCopy(Cluster):
+    def check(self, s: Server) -> bool:
+        s.leader, s.term = deepcopy(s), 1
+        return s.leader.term == 0
+
+
+class LoopsOverStoredCopies(Cluster):
+    def check(self, s: Server) -> bool:
+        s.log.append(deepcopy(s))
+        s.term = 1
+        return all(old.term == 0 for old in s.log)
+
+
+class ReadsSentCopy(Cluster):
+    def check(self, s: Server) -> bool:
+        s.send(s, Hello(about=deepcopy(s)))
+        s.term = 1
+        return True
+
+    @receive
+    def on_hello(self, s: Server, m: Hello) -> None:
+        self.passed = m.src.term == 1 and m.about.term == 0
+
+
+@pytest.mark.parametrize(
+    ("model", "read"),
+    [
+        (ReadsStoredCopy, "s.leader.term"),
+        (LoopsOverStoredCopies, "old.term"),
+        (ReadsSentCopy, "m.about.term"),
+    ],
+)
+def test_a_read_through_a_stored_copy_is_refused(model: type[Model], read: str) -> None:
+    with pytest.raises(ModelError, match=f"`{read}` reads a stored copy"):
+        explore(model())
+
+
 def test_a_copy_that_is_not_stored_gives_no_warning() -> None:
     def check(_: Cluster, s: Server) -> bool:
         old = deepcopy(s)

@@ -28,6 +28,7 @@ from dscheck.checker.search.formulas import check_formula_sizes
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.growth import find_growing
 from dscheck.checker.search.lint.mistakes import find_mistakes
+from dscheck.checker.search.lint.stored_copies import reject_reads_of_stored_copies
 from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin
@@ -299,6 +300,7 @@ class Exploration:
         system, request, seconds = self._system, self._request, self._budget.elapsed()
         store = report if isinstance(report, SymbolicReport) else self._search
         assert store is not None
+        reject_reads_of_stored_copies(system.model, system.stored_copies)
         goals = collect_goals(system, store, report, request.properties)
         trace, finding, is_unminimized = self._build_counterexample(report)
         if liveness is not None and liveness.finding is not None:

@@ -7,4 +7,5 @@ methods.py       the syntax trees of the model's methods, and the types of their
 comparisons.py   comparisons with a value that cannot occur
 truth.py         conditions that are always true
 unused.py        statements without an effect, and methods that are never used
+stored_copies.py  refuses reads through a stored copy of a node
 """
