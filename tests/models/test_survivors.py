@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
 
 from dscheck import explore, models
@@ -56,7 +58,7 @@ def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
     smallest = min(model_class(name).pinned, key=lambda count: count.states)
     model = model_class(name)(**smallest.params)
     first, second = (explore(model, depth=8, symmetry="off", audit="none", workers=1) for _ in range(2))
-    assert Graph(first).compare(second) == Difference(more=False, fewer=False)
+    assert Graph(first).compare(second, nullcontext) == Difference(more=False, fewer=False)
 
 
 @pytest.mark.slow

@@ -177,3 +177,22 @@ def test_a_list_that_grows_forever_is_not_told_to_raise_the_state_limit() -> Non
     assert mutant.status == "undecided"
     assert "waiting may be unbounded" in mutant.explanation
     assert "--states" not in mutant.explanation
+
+
+class Dimmer(Model):
+    level: int = var(0)
+
+    @action
+    def dim(self) -> None:
+        require(self.level == 0)
+        self.level = choose((1, 2))
+
+    @always
+    def in_range(self) -> bool:
+        return self.level <= 3
+
+
+def test_a_lost_run_is_that_of_the_original_with_its_choices() -> None:
+    traces = [mutant.lost_trace for mutant in mutate(Dimmer(), workers=1).mutants if mutant.lost_trace]
+    assert traces
+    assert all(trace.steps[-1].label.startswith("dim") for trace in traces)

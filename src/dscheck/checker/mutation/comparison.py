@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from itertools import compress
 from typing import Final
@@ -66,10 +67,11 @@ class Graph:
         self._counterparts: dict[tuple[int, int], MonitorState] = {}
         """For each (slot, value) of a monitor, the state of the original's monitor after the same events."""
 
-    def compare(self, mutant: Result) -> Difference:
+    def compare(self, mutant: Result, unmutated: Callable[[], AbstractContextManager[None]]) -> Difference:
         """Walk the transitions that both graphs have, breadth-first, and look for those that only one has.
 
-        The mutation must still be applied. States at the depth limit or beyond a @bound have no transitions.
+        The mutation must still be applied; `unmutated` suspends it while the original's steps run.
+        States at the depth limit or beyond a @bound have no transitions.
         """
         other = Graph(mutant, self)
         queue = deque((index, index, 0) for index in self._list_starts())
@@ -86,10 +88,9 @@ class Graph:
                     missing = next(((here, mine[target]) for target in mine if target not in theirs), None)
                 new = [step for target, step in theirs.items() if target not in mine]
                 if new and trace is None:
-                    trace, contrast = (
-                        other._build_trace(there, new[0]),
-                        self._contrast(here, other, there, new[0]),
-                    )
+                    trace, state = other._build_trace(there, new[0]), other._find_successor(there, new[0])
+                    with unmutated():
+                        contrast = self._contrast(here, other, new[0][0], state)
             for target, (_, _, index) in theirs.items():
                 if target in mine and mine[target][2] not in seen:
                     seen.add(mine[target][2])
@@ -102,10 +103,11 @@ class Graph:
         kept = {state for state, _ in other._iter_states()}
         lacking = ((state, index) for state, index in self._iter_states() if state not in kept)
         lost = next(((state, index) for state, index in lacking if self._is_within_bound(index)), None)
-        if lost is None:
-            return difference if trace else replace(difference, lost_trace=self._build_trace(*missing))
+        with unmutated():
+            if lost is None:
+                return difference if trace else replace(difference, lost_trace=self._build_trace(*missing))
+            run = build_trace(self._system, self._search.path(lost[1]))
         statements = distinguish(lost[0], kept, self._named_cells) or self._describe_changes(lost[1])
-        run = build_trace(self._system, self._search.path(lost[1]))
         return replace(difference, lost_trace=run, lost_state=statements)
 
     def _list_starts(self) -> list[int]:
@@ -205,9 +207,9 @@ class Graph:
                 for args in model.instances_of(declared)
             )
 
-    def _contrast(self, source: int, other: Graph, there: int, step: _Step) -> str:
+    def _contrast(self, source: int, other: Graph, mutant_tree: int, state: list[int]) -> str:
         """Compare the result of a mutant's step with the nearest result of the same step in the original."""
-        label, state = other._system.instances[step[0]].label(), other._find_successor(there, step)
+        label = other._system.instances[mutant_tree].label()
         values, messages = format_variables(other._system, state), count_messages(other._system, state)
         differences = []
         for tree, picks, target in self._search.successors(source):

@@ -124,6 +124,21 @@ class Mutations:
             undo.callback(self._clear_caches)
             yield self._switch
 
+    @contextmanager
+    def suspend(self, patch: Patch) -> Iterator[None]:
+        """Turn the mutant back into the original within the block. The patch must be applied."""
+        with ExitStack() as undo:
+            if patch.code is not None:
+                for function in self._functions[patch.code]:
+                    undo.callback(setattr, function, "__code__", function.__code__)
+                    function.__code__ = patch.code
+            if patch.variable is not None:
+                undo.callback(setattr, patch.variable, "durable", False)
+                patch.variable.durable = True
+            self._clear_caches()
+            undo.callback(self._clear_caches)
+            yield
+
     def _clear_caches(self) -> None:
         """Discard cached results, which may come from a helper that another mutant changed."""
         for cache in self._cached:

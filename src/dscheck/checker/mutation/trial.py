@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from dscheck.checker.mutation.comparison import Difference, Graph
-from dscheck.checker.mutation.mutations import Mutations
+from dscheck.checker.mutation.mutations import Mutations, Patch
 from dscheck.checker.mutation.outcome import Mutant
 from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.model import Model
@@ -89,7 +89,7 @@ class Trial:
             if task.properties is not None:
                 return None
             is_reached = switch.was_reached or patch.variable is not None
-            return self._classify_uncaught(partial(build, states=result.states), result, is_reached)
+            return self._classify_uncaught(partial(build, states=result.states), patch, result, is_reached)
 
     def _search(self, task: Task, **resources: Any) -> Result:
         limits = {"states": self.max_states, "time": self._seconds, "audit": "none", "layers": None}
@@ -126,7 +126,7 @@ class Trial:
         explanation = texts.get(finding.kind, f"{name} fails{after}")
         return build(status="caught", explanation=explanation, caught_by=name, steps=steps)
 
-    def _classify_uncaught(self, build: _Build, result: Result, is_reached: bool) -> Mutant:
+    def _classify_uncaught(self, build: _Build, patch: Patch, result: Result, is_reached: bool) -> Mutant:
         is_only_vacuous = result.is_vacuous and result.is_finished and not result.undecided
         if result.verdict is not Verdict.HOLDS and not is_only_vacuous:
             return build(status="undecided", explanation=self._explain_undecided(result))
@@ -135,7 +135,8 @@ class Trial:
             return build(status="unchanged", explanation=explanation, more=False, fewer=False)
         if self._graph is None or result.graph is None:
             return self._classify_by_count(build, result)
-        return self._classify_difference(build, result, self._graph.compare(result))
+        difference = self._graph.compare(result, partial(self.mutations.suspend, patch))
+        return self._classify_difference(build, result, difference)
 
     def _suggest_crash(self) -> str:
         names = [name for name, param in self.model.parameters().items() if param.fault == "crash"]
