@@ -403,6 +403,7 @@ def test_a_field_that_repeats_a_used_one_is_ignored(tmp_path):
         ("push,a push,b push,c pop,c pop,b pop,a", ""),
         ("incr,1 incr,2 get,2 incr,3 incr,4 get,4", "the new count"),
         ("incr,1 incr,2 get,3 incr,3 incr,4 get,10", ""),
+        ("add,10 read,10 add,1 read,11 add,2 read,13 add,5 read,18 add,1 read,19", ""),
         ("put,a get,<a> put,b get,<b> put,c get,<c> put,d get,<d>", "never written"),
     ],
 )

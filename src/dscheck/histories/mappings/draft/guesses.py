@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from dscheck.histories.mappings.draft.sample import Field, Sample
 from dscheck.specifications.functions import Function
+from dscheck.specifications.meanings import match_functions
 
 Source = Field | tuple[Field, ...] | Mapping[str, Field]
 """The field that a value comes from, or the fields of the items of a tuple or a dict."""
@@ -83,6 +84,11 @@ class Guesses:
         if "function" not in self.roles:
             return ["txn"] * len(self.calls)
         return [self.function_names[text] for text in self.roles["function"].at(self.calls)]
+
+    def fit(self, datatype: str) -> bool:
+        """Return whether a data type has all the functions."""
+        names = set(self.function_names.values())
+        return bool(names) and len(match_functions(names, datatype)) == len(names)
 
     def iter_value_fields(self) -> Iterator[Field]:
         """Yield the fields of the arguments and the results."""

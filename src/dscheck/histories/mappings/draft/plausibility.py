@@ -7,35 +7,40 @@ from typing import Final
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
-from dscheck.specifications.functions import ArgumentKind
 
+_MOST: Final = 0.75
 _SEVERAL: Final = 4
 """Fewer values show no pattern."""
 
 
 def check_results(guesses: Guesses) -> None:
     """Ask if single values that are read were hardly ever written, or if a counter's reads repeat amounts."""
-    arguments, amounts, results, totals = set[str](), set[str](), set[str](), set[str]()
+    is_counter = guesses.fit("counter")
+    arguments, results = set[str](), set[str]()
     for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
-        if (function := guesses.meanings.get(name)) is None:
-            continue
-        source = guesses.arguments.get(name)
+        source, function = guesses.arguments.get(name), guesses.meanings.get(name)
         for part in source if isinstance(source, tuple) else [source]:
-            is_amount = function.argument is ArgumentKind.AMOUNT
-            (amounts if is_amount else arguments).update(_read_cell(part, call))
-        if function.needs_result:
-            (results if function.may_find_nothing else totals).update(
-                _read_cell(guesses.results.get(name), end)
+            arguments.update(_read_cell(part, call))
+        if function and (function.needs_result if is_counter else function.may_find_nothing):
+            results.update(_read_cell(guesses.results.get(name), end))
+    if is_counter:
+        results.discard("0")
+        if (
+            len(arguments) >= _SEVERAL
+            and len(results) > 1
+            and len(results & arguments) > _MOST * len(results)
+        ):
+            guesses.unanswered.append(
+                "Is the argument of an increment its amount? Reads repeat it, so it may be the new count."
             )
-    if arguments and len(results) >= _SEVERAL and 4 * len(results & arguments) < len(results):
+    elif (
+        guesses.messages is None
+        and arguments
+        and len(results - arguments) > _MOST * max(len(results), _SEVERAL)
+    ):
         guesses.unanswered.append(
             "Do the results have the form of the arguments? Most of them were never written. If the log "
             "begins in mid-run, use --initial unknown."
-        )
-    totals = (totals | results) - {"0"}
-    if len(amounts) >= _SEVERAL and len(totals) > 1 and 4 * len(totals & amounts) > 3 * len(totals):
-        guesses.unanswered.append(
-            "Is the argument of an increment its amount? Reads repeat it, so it may be the new count."
         )
 
 

@@ -17,14 +17,14 @@ _PRIORITY_WORDS: Final = {"priority", "prio", "score", "rank", "weight"}
 def guess_queue(guesses: Guesses) -> None:
     """Name the functions as those of a log if the records have offsets, and else as those of a queue."""
     names = set(guesses.function_names.values())
-    if not _fit(guesses, "queue"):
+    if not guesses.fit("queue"):
         return
-    if _fit(guesses, "log"):
+    if guesses.fit("log"):
         if any("offset" in one.words for one in guesses.sample.fields):
             _guess_log(guesses)
             return
         guesses.questions.append("Are the FUNCTIONS those of a queue, rather than of a log with offsets?")
-    elif _fit(guesses, "priority-queue") and not _fit(guesses, "stack") and names & _AMBIGUOUS_TAKES:
+    elif guesses.fit("priority-queue") and not guesses.fit("stack") and names & _AMBIGUOUS_TAKES:
         guesses.may_have_priorities = True
     else:
         return
@@ -43,7 +43,7 @@ def check_queue_order(guesses: Guesses) -> None:
 
 def check_stack_order(guesses: Guesses) -> None:
     """Ask whether `push` and `pop` are those of a queue, if the oldest element leaves more often."""
-    if _fit(guesses, "stack") and "pop" in guesses.results:
+    if guesses.fit("stack") and "pop" in guesses.results:
         oldest, newest, _, _ = _count_orders(guesses, "pop")
         if oldest > newest:
             guesses.unanswered.append(
@@ -79,11 +79,6 @@ def _count_orders(guesses: Guesses, take: str) -> tuple[int, int, int, int]:
 def _to_sortable(text: str) -> tuple[bool, Any]:
     value = parse_value(text)
     return (False, value) if isinstance(value, int | float) else (True, text)
-
-
-def _fit(guesses: Guesses, datatype: str) -> bool:
-    names = set(guesses.function_names.values())
-    return bool(names) and len(match_functions(names, datatype)) == len(names)
 
 
 def _rename(guesses: Guesses, datatype: str) -> None:
