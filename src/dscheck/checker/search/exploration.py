@@ -168,6 +168,7 @@ class Exploration:
         if report is None:
             seconds = self._budget.elapsed()
             return build_empty_result(self._model, self._request, stop, seconds, self._checkpoint_folder)
+        reject_reads_of_stored_copies(self._model, self._system.stored_copies)
         return self._build_result(report, stop, audited, liveness)
 
     @property
@@ -300,7 +301,6 @@ class Exploration:
         system, request, seconds = self._system, self._request, self._budget.elapsed()
         store = report if isinstance(report, SymbolicReport) else self._search
         assert store is not None
-        reject_reads_of_stored_copies(system.model, system.stored_copies)
         goals = collect_goals(system, store, report, request.properties)
         trace, finding, is_unminimized = self._build_counterexample(report)
         if liveness is not None and liveness.finding is not None:

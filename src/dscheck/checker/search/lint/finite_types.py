@@ -86,7 +86,7 @@ def format_annotation(annotation: Any) -> str:
         return f"{format_annotation(origin)}[{', '.join(map(format_annotation, arguments))}]"
     if annotation is NoneType or annotation is ...:
         return "..." if annotation is ... else "None"
-    return getattr(annotation, "__name__", None) or re.sub(r"\w+\.", "", str(annotation))
+    return getattr(annotation, "__name__", None) or re.sub(r"\b\w++\.", "", str(annotation))
 
 
 class FiniteTypes:

@@ -10,7 +10,6 @@ from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.meanings import match_functions
 
-_AMBIGUOUS_TAKES: Final = {"poll", "take", "pop", "get_nowait"}
 _PRIORITY_WORDS: Final = {"priority", "prio", "score", "rank", "weight"}
 
 
@@ -24,7 +23,7 @@ def guess_queue(guesses: Guesses) -> None:
             _guess_log(guesses)
             return
         guesses.questions.append("Are the FUNCTIONS those of a queue, rather than of a log with offsets?")
-    elif guesses.fit("priority-queue") and not guesses.fit("stack") and names & _AMBIGUOUS_TAKES:
+    elif guesses.fit("priority-queue") and not guesses.fit("stack") and "dequeue" not in names:
         guesses.may_have_priorities = True
     else:
         return

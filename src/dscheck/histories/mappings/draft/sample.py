@@ -22,7 +22,7 @@ from dscheck.histories.sources.records import ReadOptions, RecordReader
 
 MAX_WORDS: Final = 40
 """A field with more distinct texts holds no functions, events or outcomes."""
-URL: Final = re.compile(r"/|\w++://")
+URL: Final = re.compile(r"/|\b\w++://")
 """The start of a URL or a path."""
 _ARRAY: Final = re.compile(rb"\s*+\[\s*+[{\[]")
 _NUMBER_WITH_COMMA: Final = re.compile(r"[0-9]++(?:,([0-9]++))?+")
