@@ -285,6 +285,7 @@ class Worker:
     def collect_output(self, *replies: bytes) -> bytes:
         """Return the new states for the coordinator, selected by the owners' replies."""
 
+@type_check_only
 class Quotient(Protocol):
     """The callback of a breadth-first search on one machine, without a journal or disk, under a view."""
 
