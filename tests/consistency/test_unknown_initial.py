@@ -429,6 +429,15 @@ def test_the_last_read_may_see_a_write_that_ended_after_the_log(result: Any, ver
     assert verify(build(operations), initial="unknown").verdict is verdict
 
 
+def test_the_last_test_of_an_element_may_see_an_add_that_ended_after_the_log() -> None:
+    operations = [
+        *(Op(process, "contains", 1, True, "x", 0, 4, "ok") for process in (0, 1)),
+        Op(0, "contains", 2, False, "x", 10, 14, "ok"),
+        Op(1, "contains", 2, True, "x", 20, 24, "ok"),
+    ]
+    assert EXCUSED in str(verify(build(operations), model="set", initial="unknown"))
+
+
 def test_a_violation_after_the_beginning_gets_its_own_witness() -> None:
     operations = [
         Op(0, "read", None, 1, "x", 0, 4, "ok"),

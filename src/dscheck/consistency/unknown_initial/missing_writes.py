@@ -89,10 +89,9 @@ def _mark_new_results(history: History, late: _Rows) -> _Rows:
         rows = np.flatnonzero((history.outcome == OK) & (history.result != NIL))
         others = (rows, history.key[rows], history.result[rows])
         seen = Accesses(*map(np.concatenate, zip(seen, others, strict=True)))
-    pairs = number_groups(
-        np.concatenate([seen.key, written.key]), np.concatenate([seen.value, written.value])
-    )
-    observed, known = np.split(pairs, [len(seen.row)])
+    rows, keys, values = map(np.concatenate, zip(seen, written, strict=True))
+    elements = np.where(history.calls("contains"), history.argument, NIL)[rows]
+    observed, known = np.split(number_groups(keys, values, elements), [len(seen.row)])
     is_new = late[seen.row] & ~np.isin(observed, np.concatenate([known, observed[~late[seen.row]]]))
     if not (written.value == NIL).any():  # nothing is ever deleted
         is_new &= seen.value != NIL
