@@ -16,6 +16,7 @@ from itertools import count
 from typing import Any
 
 from dscheck.common.errors import DscheckError
+from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.clients import Client, resolve
 from dscheck.testing.concurrency.operations import EXIT, LAST, CallRecord, MethodCall, Program, split_call
 from dscheck.testing.concurrency.patched_clocks import random_seeds
@@ -51,6 +52,7 @@ class Subject:
     own_work: Counter[str] = field(default_factory=Counter)
     """The number of threads and tasks that the object has started and left running."""
     background_errors: dict[type, BaseException] = field(default_factory=dict)
+    work: Work = field(default_factory=Work)
 
     def create_instance(self, examine: Callable[[Any], Any] = lambda instance: instance) -> Any:
         """Create an instance, and return the result of `examine` for it, which runs under the scheduler."""
@@ -71,7 +73,9 @@ class Subject:
         run = ProgramRun(self, program, is_discovering=is_discovering)
         with run.activate():
             run.scheduler.choices, run.scheduler.lines = choices, lines
+            choices.start(run.instance, run.operations)
             run.run_clients()
+            choices.finish()
         return run.operations
 
     def run_sequentially(
@@ -145,6 +149,7 @@ class ProgramRun:
 
     def _update_subject(self) -> None:
         subject, loop = self._subject, self._loop
+        subject.work.add_run(sum(thread.steps for thread in self.scheduler.threads))
         subject.was_hurried |= self.scheduler.clock.was_hurried
         subject.own_work["thread"] += self.scheduler.own_count
         if loop and (self._is_discovering or self.scheduler.is_sequential):
@@ -156,7 +161,9 @@ class ProgramRun:
     def run_clients(self) -> None:
         """Run all clients until they have ended or are blocked forever."""
         for number in range(len(self._program)):
+            token = current_actor.set(f"client {number + 1}")  # names its first step for the scheduler
             self._start(partial(self._run_client, number))
+            current_actor.reset(token)
         if self._loop and self._subject.are_tasks and self._subject.may_cancel:
             self._loop.list_cancellations = lambda: [
                 partial(self._cancel, one) for one in self._calling_tasks

@@ -8,9 +8,11 @@ default scheduler counts as a preemption.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from random import Random
-from typing import TypeVar
+from typing import Final, TypeVar
+
+from dscheck.testing.concurrency.operations import CallRecord
 
 Schedule = tuple[tuple[int, int], ...]
 """The deviations from the default scheduler: pairs of a choice's index and the option to take there."""
@@ -18,6 +20,10 @@ Schedule = tuple[tuple[int, int], ...]
 _Run = TypeVar("_Run")
 
 PREEMPTION_BOUND = 2
+SLEEPER: Final = "(sleeper)"
+"""Stands for the actor of an option that ends a sleep."""
+EVENT: Final = "(event)"
+"""Stands for the actor of an option that is a timeout or a cancellation."""
 
 
 class Choices:
@@ -29,8 +35,18 @@ class Choices:
         """The number of options at each choice so far."""
         self._deviations = dict(schedule)
 
-    def pick(self, options: int) -> int:
-        """Return the index of the option to take. Option 0 is the default."""
+    def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
+        """Receive the shared object, and the growing list of the run's calls, before the clients start."""
+
+    def finish(self) -> None:
+        """Note that all clients have ended."""
+
+    def pick(self, options: int, actors: Sequence[str] = ()) -> int:
+        """Return the index of the option to take. Option 0 is the default.
+
+        `actors` names the client or thread that each of the first options runs.
+        """
+        del actors
         self.option_counts.append(options)
         return min(self._deviations.get(len(self.option_counts) - 1, 0), options - 1)
 

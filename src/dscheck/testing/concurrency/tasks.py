@@ -13,6 +13,7 @@ from math import inf
 from threading import get_ident
 from typing import Any, Final
 
+from dscheck.testing.concurrency.schedules import SLEEPER
 from dscheck.testing.concurrency.threads import (
     Abandoned,
     Action,
@@ -152,7 +153,9 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             scheduler.step(thread)
         if scheduler.is_over or scheduler.clock.is_exhausted:
             raise Abandoned
-        steps: list[Action] = [partial(self._run_handle, handle) for handle in self._list_eligible()]
+        handles = self._list_eligible()
+        steps: list[Action] = [partial(self._run_handle, handle) for handle in handles]
+        actors = [handle._context.get(current_actor, "") for handle in handles]  # type: ignore[attr-defined]
         timer = self._get_next_timer()
         if not steps:
             steps = [partial(self._wait, thread, timer, is_done)]
@@ -162,9 +165,11 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             steps = [partial(self._expire, timer) if timer else partial(scheduler.clock.advance, 0.0)]
         elif timer and _is_sleep(timer):  # a timeout never expires while a task can run
             steps.append(partial(self._expire, timer))
+            actors.append(SLEEPER)
         if self._ready or timer or has_threads:
             steps += self.list_cancellations()
-        steps[scheduler.choices.pick(len(steps)) if len(steps) > 1 and not scheduler.is_sequential else 0]()
+        is_choice = len(steps) > 1 and not scheduler.is_sequential
+        steps[scheduler.choices.pick(len(steps), actors[: len(steps)]) if is_choice else 0]()
 
     def _is_spinning(self) -> bool:
         return self.scheduler.clock.idle_steps > self.scheduler.clock.patience * _STEPS_PER_TIMER

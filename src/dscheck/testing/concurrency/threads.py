@@ -16,7 +16,7 @@ from types import FrameType
 from typing import Any, Final
 
 from dscheck.common.errors import ControlFlow, DscheckError
-from dscheck.testing.concurrency.schedules import Choices
+from dscheck.testing.concurrency.schedules import EVENT, SLEEPER, Choices
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine, TraceScope
 from dscheck.testing.concurrency.thread_pool import PooledThread
 from dscheck.testing.concurrency.virtual_time import VirtualClock
@@ -60,6 +60,7 @@ class ScheduledThread:
     def __init__(self, scheduler: ThreadScheduler, body: Action | None, *, is_own: bool = False) -> None:
         self.scheduler = scheduler
         self.is_own = is_own
+        self.actor = f"thread {scheduler.own_count + 1}" if is_own else current_actor.get()
         self.is_ready: Callable[[], bool] | None = None
         """The condition that it is blocked on, if any."""
         self.wake_time = inf
@@ -296,7 +297,8 @@ class ThreadScheduler:
             runnable = [self.main]
         if not runnable or self.clock.is_exhausted:
             self.is_over, runnable = True, [self.main]
-        self._switch(thread, runnable[self.choices.pick(len(runnable)) if len(runnable) > 1 else 0])
+        picked = self.choices.pick(len(runnable), list(map(_name_option, runnable))) if runnable[1:] else 0
+        self._switch(thread, runnable[picked])
 
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
         if chosen.is_ready and not self.is_over and not chosen.is_ready():
@@ -350,6 +352,13 @@ class ThreadScheduler:
         if is_spinning and runnable == [current]:
             return sleepers + runnable
         return runnable if self.is_sequential else runnable + sleepers
+
+
+def _name_option(thread: ScheduledThread) -> str:
+    """Return what it means to run this thread next. See `Choices.pick`."""
+    if thread.is_ready is None or thread.is_ready():
+        return thread.actor
+    return SLEEPER if thread.is_asleep else EVENT
 
 
 def _is_due(thread: ScheduledThread, time: float) -> bool:
