@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import closing, suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Any, ClassVar, Final, Self, cast
+from urllib.parse import parse_qsl
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import redact
 from dscheck.recording.processes import (
     Server,
     create_owned_folder,
@@ -36,7 +40,9 @@ _CONNECT_TIMEOUT_SECONDS: Final = 5
 _PROGRAM: Final = Program("mariadbd", "mariadb-server", "MariaDB", ("usr/sbin", "usr/libexec"))
 _SNAPSHOT: Final = "snapshot-isolation"
 _NO_TLS: Final = "ssl-mode=DISABLED"
-"""A URL parameter. With TLS, every connection would load all of the machine's certificates."""
+"""A URL parameter. Without it, connections use TLS if the server and the driver offer it."""
+_SOCKET_PARAMETERS: Final = ("unix_socket", "socket", "socketpath")
+"""The URL parameter for a Unix socket, as SQLAlchemy, Prisma and Node's drivers spell it."""
 
 
 class MariaDB(Database):
@@ -56,6 +62,14 @@ class MariaDB(Database):
 
     _database: str | None = None
     """The database that holds the run's tables, once it exists."""
+
+    @cached_property
+    def _tls_options(self) -> dict[str, dict[str, Any]]:
+        """For each URL, the driver's options that repeat the choice of TLS that its first connection made.
+
+        Without them, the driver loads all of the machine's certificates for every connection.
+        """
+        return {}
 
     @classmethod
     def identify(cls, url: str) -> type[Self]:
@@ -94,9 +108,13 @@ class MariaDB(Database):
             has_snapshots = connection.cursor().execute("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'")
         return [level for level in self.levels if has_snapshots or level != _SNAPSHOT]
 
+    def _list_folder_options(self, data: Path) -> list[str]:
+        """Return the options that confine the server to `data`. Its user may be unable to write to TMPDIR."""
+        return ["--no-defaults", f"--datadir={data}", f"--tmpdir={data}"]
+
     def _init_data_folder(self, server: Path, data: Path) -> list[str]:
         """Create the system tables, and return the first options of the server."""
-        options = ["--no-defaults", f"--datadir={data}", "--innodb-log-file-size=16M"]
+        options = [*self._list_folder_options(data), "--innodb-log-file-size=16M"]
         options += [] if self.syncs else ["--debug-no-sync"]  # ready after one second instead of five
         install = _PROGRAM.find_companion("mariadb-install-db", server)
         run_setup_command(
@@ -133,21 +151,23 @@ class MariaDB(Database):
         return False
 
     def _open(self, **options: Any) -> Any:
-        parts = parse_url(self.url)
-        user, password = find_mariadb_login(self.url)
+        url = self.url
+        user, password = find_mariadb_login(url)
         try:
-            return self.module.connect(
-                host=parts.hostname,
-                port=parts.port or 3306,
+            connection = self.module.connect(
+                **_find_address(url),
                 user=user,
                 password=password,
                 autocommit=True,
                 connect_timeout=_CONNECT_TIMEOUT_SECONDS,
-                ssl_disabled=_NO_TLS in parts.query,
+                **self._tls_options.get(url, {"ssl_disabled": _NO_TLS in parse_url(url).query}),
                 **options,
             )
         except RuntimeError as error:  # without TLS, MySQL's logins need the package cryptography
             raise DscheckError(f"{self.label}: {error}: `pip install '.[mysql]'`") from None
+        uses_tls = connection.ssl and connection.server_capabilities & self.module.constants.CLIENT.SSL
+        self._tls_options[url] = {"ssl": connection.ctx} if uses_tls else {"ssl_disabled": True}
+        return connection
 
     def connect(self, **options: Any) -> Any:
         """Connect; unqualified names resolve in the database of the run, never in that of the URL."""
@@ -157,7 +177,7 @@ class MariaDB(Database):
             if self.schema:
                 self.require_schema(connection, "SELECT DATABASE()")
             cursor = connection.cursor()
-            cursor.execute("SET SESSION sql_mode = 'PIPES_AS_CONCAT'")
+            cursor.execute("SET SESSION sql_mode = CONCAT(@@SESSION.sql_mode, ',PIPES_AS_CONCAT')")
             cursor.execute(f"SET SESSION TRANSACTION ISOLATION LEVEL {level.replace('-', ' ').upper()}")
             if self.level == _SNAPSHOT:
                 cursor.execute("SET SESSION innodb_snapshot_isolation = 1")
@@ -193,6 +213,27 @@ class MariaDB(Database):
 
     def is_refused(self, error: BaseException) -> bool:
         return bool(error.args) and error.args[0] in _ABORT_CODES
+
+
+def _find_address(url: str) -> dict[str, Any]:
+    """Return the driver's options for the server that a URL names. Raises DscheckError if it is ambiguous."""
+    parts = parse_url(url)
+    address = {"host": parts.hostname or "localhost", "port": parts.port or 3306}
+    for parameter, value in parse_qsl(parts.query.replace("+", "%2B")):
+        name = parameter.lower()
+        if name in _SOCKET_PARAMETERS:
+            if not os.path.exists(value):
+                raise DscheckError(
+                    f"{redact(url, [url])}: the socket does not exist, or you cannot access it; "
+                    "check the path, and that the server is running"
+                )
+            address["unix_socket"] = value
+        elif name in ("host", "port") and value.lower() != str(address[name]):
+            raise DscheckError(
+                f"{redact(url, [url])}: the parameter {parameter} differs from the URL's {name}, "
+                f"{address[name]}; write mysql://USER@HOST:PORT, or ?unix_socket=PATH for a socket"
+            )
+    return address
 
 
 def _query_version(connection: Any) -> str:

@@ -23,7 +23,7 @@ class MySQL(MariaDB):
     )
 
     def _init_data_folder(self, server: Path, data: Path) -> list[str]:
-        options = ["--no-defaults", f"--datadir={data}", "--innodb-buffer-pool-size=64M"]
+        options = [*self._list_folder_options(data), "--innodb-buffer-pool-size=64M"]
         options += ["--loose-innodb-redo-log-capacity=16M", "--performance-schema=OFF", "--skip-log-bin"]
         options += ["--auto-generate-certs=OFF", "--loose-sha256-password-auto-generate-rsa-keys=OFF"]
         options += [] if self.syncs else ["--innodb-flush-method=nosync"]

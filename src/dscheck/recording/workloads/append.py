@@ -12,7 +12,7 @@ class Append(Workload):
     """Transactions that append to lists and read them."""
 
     tables = ("CREATE TABLE @.lists (id INTEGER PRIMARY KEY, items TEXT NOT NULL)",)
-    key_table = ("lists", "''")
+    key_table = ("lists", "' '")  # in some SQL modes, an empty string is NULL
 
     def act(self, client: Client) -> None:
         steps = self.steps(client)
