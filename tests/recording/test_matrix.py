@@ -14,7 +14,7 @@ from dscheck.cli import matrix_model
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.recording.matrix import execution, table
 from dscheck.recording.matrix.cells import Row
-from dscheck.recording.matrix.schedules import SCHEDULES
+from dscheck.recording.matrix.schedules import SCHEDULES, Execution
 from dscheck.recording.matrix.table import compute_rows
 from dscheck.recording.matrix.terminal import format_row
 from dscheck.recording.systems import resolve_database
@@ -27,10 +27,10 @@ SKEW = {"G2-item", "G2", "G2-2e"}
 COMMITTED = ALL - {"G0", "G1a", "G1b", "G1c", "OTV"}
 PERMITTED = {
     "sqlite": {"deferred": set(), "journal-deferred": set()},
-    "duckdb": {"snapshot": SKEW},
+    "duckdb": {"snapshot": {"PMP-w", "G-single-w", *SKEW}},
     "postgres": {"read-committed": COMMITTED, "repeatable-read": SKEW, "serializable": set()},
     "mariadb": {
-        "read-uncommitted": ALL - {"G0", "PMP-w"},
+        "read-uncommitted": ALL - {"G0"},
         "read-committed": COMMITTED,
         "repeatable-read": {"PMP-w", "P4", "G-single-w", *SKEW},
         "snapshot-isolation": SKEW,
@@ -44,6 +44,27 @@ PERMITTED = {
 def test_levels_permit_their_known_anomalies(name: str) -> None:
     rows = compute_rows(resolve_database(name)[0], 1, tuple(PERMITTED[name]))
     assert {row.level: find_permitted(row) for row in rows} == PERMITTED[name]
+
+
+@pytest.mark.parametrize(
+    ("committed", "row_counts", "final_rows", "outcome"),
+    [
+        ({1, 2}, {2: 1, 3: 1, 5: 1}, {1: 12}, "anomaly"),  # both changed row 2
+        ({1, 2}, {2: 1, 3: 0, 5: 1}, {1: 12}, "prevented"),  # the same table, by the order 1, 2
+        ({1, 2}, {2: 1, 3: 1, 5: 0}, {1: 12, 2: 18}, "anomaly"),
+        ({2}, {2: 1, 3: 1}, {1: 12, 2: 18}, "prevented"),
+        ({2}, {2: 1, 3: 1}, {1: 12}, "undecided"),  # the aborted DELETE took effect
+        ({1, 2}, {}, {1: 10, 2: 20}, "undecided"),
+    ],
+)
+def test_execution_is_compared_with_serial_orders(committed, row_counts, final_rows, outcome: str) -> None:
+    [schedule] = [schedule for schedule in SCHEDULES if schedule.name == "G-single-w"]
+    result = Execution(
+        schedule.steps, {1: ((1, 10),)}, frozenset(committed), final_rows, row_counts=row_counts
+    )
+    assert schedule.shows_anomaly(result) == (outcome == "anomaly")
+    if outcome != "anomaly":
+        assert bool(schedule.explain_vacuity(result)) == (outcome == "undecided")
 
 
 def find_permitted(row: Row) -> set[str]:

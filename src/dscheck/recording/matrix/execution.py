@@ -16,11 +16,12 @@ from dscheck.recording.matrix.schedules import (
     COMMIT,
     INITIAL_ROWS,
     SELECT_ALL,
+    WRITES,
     Execution,
     Rows,
     Schedule,
 )
-from dscheck.recording.systems.sql import Database, SqlSession
+from dscheck.recording.systems.sql import Database, SqlSession, count_changed_rows
 from dscheck.recording.systems.system import NoEffect
 
 _BLOCKED_AFTER_SECONDS: Final = 0.2
@@ -87,24 +88,39 @@ def execute_schedule(schedule: Schedule, database: Database, probe_database: Dat
                 thread.close()
         for thread in threads.values():
             thread.get_rows(0)  # raises if BEGIN failed
-        step_counts = dict.fromkeys(threads, 0)
-        rows: dict[int, Rows] = {}
-        for step, (number, _) in enumerate(schedule.steps, 1):
-            step_counts[number] += 1
-            rows[step] = threads[number].get_rows(step_counts[number])
+        rows, row_counts = _collect_results(schedule, threads)
         # Wait until every transaction has disconnected.
         wait([thread.last_step for thread in threads.values()], _TIMEOUT_SECONDS)
         final_rows = dict(session.run(_substitute_table(table, SELECT_ALL)))
         session.run(f"DROP TABLE {table}")
         probe_session.run(f"DROP TABLE {probe_table}")
         return Execution(
+            steps=schedule.steps,
             rows=rows,
+            row_counts=row_counts,
             committed=frozenset(number for number, thread in threads.items() if thread.has_committed),
             final_rows=final_rows,
             waited=waited,
             aborted=any(thread.is_aborted for thread in threads.values()),
             aborted_transactions=frozenset(number for number, thread in threads.items() if thread.is_aborted),
         )
+
+
+def _collect_results(
+    schedule: Schedule, threads: dict[int, _TransactionThread]
+) -> tuple[dict[int, Rows], dict[int, int]]:
+    """Return, by step, the rows that each read returned and the number of rows that each write changed."""
+    step_counts = dict.fromkeys(threads, 0)
+    rows: dict[int, Rows] = {}
+    row_counts: dict[int, int] = {}
+    for step, (number, statement) in enumerate(schedule.steps, 1):
+        step_counts[number] += 1
+        result = threads[number].get_rows(step_counts[number])
+        if not statement.startswith(WRITES):
+            rows[step] = result
+        elif result:
+            [[row_counts[step]]] = result
+    return rows, row_counts
 
 
 def _substitute_table(table: str, statement: str) -> str:
@@ -151,6 +167,10 @@ class _TransactionThread:
                 self.has_committed = True
             elif statement == ABORT:
                 self._session.run(ABORT)
+            elif statement.startswith(WRITES):  # DuckDB returns the count as a row, so do that for all
+                rows = tuple(self._session.run(statement))
+                count = count_changed_rows(self._session)
+                return rows or (((count,),) if count >= 0 else ())
             else:
                 return tuple(self._session.run(statement))
         except (self._session.database.module.Error, NoEffect) as error:

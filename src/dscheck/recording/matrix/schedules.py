@@ -7,14 +7,19 @@ starts with two rows: id 1 has the value 10, and id 2 has the value 20.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any, Final
 
+from dscheck.recording.matrix.serial_orders import is_serializable
+
 Rows = tuple[tuple[Any, ...], ...]
+Steps = Sequence[tuple[int, str]]
+"""Pairs of a transaction number and a statement."""
 
 COMMIT, ABORT = "COMMIT", "ROLLBACK"
 SELECT_ALL: Final = "SELECT id, value FROM test ORDER BY id"
+WRITES: Final = ("UPDATE", "INSERT", "DELETE")
 INITIAL_ROWS: Final = {1: 10, 2: 20}
 
 
@@ -22,6 +27,8 @@ INITIAL_ROWS: Final = {1: 10, 2: 20}
 class Execution:
     """The outcome of executing a schedule once."""
 
+    steps: Steps
+    """The interleaving that was executed."""
     rows: Mapping[int, Rows]
     """The rows that each step returned. Steps are numbered from 1."""
     committed: frozenset[int]
@@ -34,6 +41,8 @@ class Execution:
     """Whether the database aborted a transaction."""
     aborted_transactions: frozenset[int] = frozenset()
     """The transactions that the database aborted because of a conflict."""
+    row_counts: Mapping[int, int] = field(default_factory=dict)
+    """The number of rows that each write changed, if the driver reports it."""
 
     def rows_read(self, step: int) -> dict[int, int]:
         """Return the values that a step read, by id."""
@@ -46,18 +55,33 @@ class Execution:
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """An interleaving of SQL statements, and a predicate that detects its anomaly."""
+    """Transactions that can show one anomaly, and the interleavings to try."""
 
     name: str
     """Adya's name for the anomaly, or its usual name in the literature."""
     description: str
-    steps: Sequence[tuple[int, str]]
-    """Pairs of a transaction number and a statement."""
-    shows_anomaly: Callable[[Execution], bool]
+    steps: Steps
+    alternatives: Sequence[Steps] = ()
+    """Further interleavings, which are tried until one shows the anomaly."""
+    signature: Callable[[Execution], bool] | None = None
+    """Detects the anomaly by the values in `steps`, if these transactions can also show a different one.
+
+    Otherwise the anomaly is their only possible cycle, so any execution without a serial order shows it.
+    """
     mutant: str = ""
     """The mutant of the model `isolation` that has this anomaly, if there is one."""
     related_mutant: str = ""
     """Otherwise, the mutant that has the basic form of the anomaly."""
+
+    def shows_anomaly(self, execution: Execution) -> bool:
+        """Return whether an execution has this anomaly."""
+        if self.signature:
+            return self.signature(execution)
+        return (
+            execution.committed == {number for number, _ in execution.steps}
+            and execution.final_rows != INITIAL_ROWS
+            and not is_serializable(execution, INITIAL_ROWS)
+        )
 
     def explain_vacuity(self, execution: Execution) -> str:
         """Return why the absence of the anomaly proves nothing, or an empty string if the test was
@@ -65,9 +89,11 @@ class Schedule:
         """
         if execution.aborted_transactions >= {number for number, _ in self.steps}:
             return "every transaction was aborted"
-        writers = {number for number, step in self.steps if step.startswith(("UPDATE", "INSERT", "DELETE"))}
+        writers = {number for number, step in self.steps if step.startswith(WRITES)}
         if writers & execution.committed and execution.final_rows == INITIAL_ROWS:
             return "committed writes did not change the table"
+        if not self.signature and not is_serializable(execution, INITIAL_ROWS):
+            return f"no serial order explains an execution of {self.name}, although a transaction was aborted"
         return ""
 
     @property
@@ -115,30 +141,30 @@ SCHEDULES: Final = (
             (2, _write(2, 22)),
             (2, COMMIT),
         ),
-        lambda execution: (
+        signature=lambda execution: (
             execution.final_rows in ({1: 11, 2: 22}, {1: 12, 2: 21}) and _have_both_committed(execution)
         ),
-        "LocksNoRows",
+        mutant="LocksNoRows",
     ),
     Schedule(
         "G1a",
         "dirty read: a transaction reads a write that is later rolled back",
         ((1, _write(1, 101)), (2, SELECT_ALL), (1, ABORT), (2, SELECT_ALL), (2, COMMIT)),
-        lambda execution: 101 in execution.values_read(2, 4),
-        "ReadsWithoutLocks",
+        signature=lambda execution: 101 in execution.values_read(2, 4),
+        mutant="ReadsWithoutLocks",
     ),
     Schedule(
         "G1b",
         "intermediate read: a transaction reads a value that its writer later overwrites",
         ((1, _write(1, 101)), (2, SELECT_ALL), (1, _write(1, 11)), (1, COMMIT), (2, SELECT_ALL), (2, COMMIT)),
-        lambda execution: 101 in execution.values_read(2, 5),
+        signature=lambda execution: 101 in execution.values_read(2, 5),
         related_mutant="ReadsWithoutLocks",
     ),
     Schedule(
         "G1c",
         "circular information flow: two transactions read each other's writes",
         ((1, _write(1, 11)), (2, _write(2, 22)), (1, _read(2)), (2, _read(1)), (1, COMMIT), (2, COMMIT)),
-        lambda execution: execution.values_read(3, 4) == [22, 11],
+        signature=lambda execution: execution.values_read(3, 4) == [22, 11],
         related_mutant="ReadsWithoutLocks",
     ),
     Schedule(
@@ -157,15 +183,14 @@ SCHEDULES: Final = (
             (3, _read(1)),
             (3, COMMIT),
         ),
-        _has_vanished,
+        signature=_has_vanished,
         related_mutant="ReadsWithoutLocks",
     ),
     Schedule(
         "P2",
         "non-repeatable read: a transaction reads a row twice and gets different values",
         ((1, _read(1)), (2, _write(1, 11)), (2, COMMIT), (1, _read(1)), (1, COMMIT)),
-        lambda execution: execution.values_read(1, 4) == [10, 11],
-        "ReadsTwice",
+        mutant="ReadsTwice",
     ),
     Schedule(
         "PMP",
@@ -177,12 +202,11 @@ SCHEDULES: Final = (
             (1, _select_where("value % 3 = 0")),
             (1, COMMIT),
         ),
-        lambda execution: 3 in execution.rows_read(4),
-        "LocksWhatItFound",
+        mutant="LocksWhatItFound",
     ),
     Schedule(
         "PMP-w",
-        "phantom in a write: DELETE matches different rows than the preceding SELECT",
+        "phantom in a write: the rows that a DELETE and a concurrent UPDATE match fit no serial order",
         (
             (1, "UPDATE test SET value = value + 10"),
             (2, _select_where("value = 20")),
@@ -190,18 +214,22 @@ SCHEDULES: Final = (
             (1, COMMIT),
             (2, COMMIT),
         ),
-        lambda execution: (
-            _have_both_committed(execution)
-            and (execution.rows_read(2), execution.final_rows) not in (({1: 20}, {2: 30}), ({2: 20}, {1: 20}))
-        ),
+        alternatives=[
+            (
+                (2, _select_where("value = 20")),
+                (1, "UPDATE test SET value = value + 10"),
+                (2, "DELETE FROM test WHERE value = 20"),
+                (1, COMMIT),
+                (2, COMMIT),
+            )
+        ],
         related_mutant="LocksWhatItFound",
     ),
     Schedule(
         "P4",
         "lost update: two transactions read the same value, and both overwrite it",
         ((1, _read(1)), (2, _read(1)), (1, _write(1, 11)), (2, _write(1, 12)), (1, COMMIT), (2, COMMIT)),
-        lambda execution: _have_both_committed(execution) and execution.values_read(1, 2) == [10, 10],
-        "AddsOne",
+        mutant="AddsOne",
     ),
     Schedule(
         "G-single",
@@ -214,8 +242,7 @@ SCHEDULES: Final = (
             (1, _read(2)),
             (1, COMMIT),
         ),
-        lambda execution: execution.values_read(1, 5) == [10, 18],
-        "AddsUpWhatMoves",
+        mutant="AddsUpWhatMoves",
     ),
     Schedule(
         "G-single-p",
@@ -227,12 +254,11 @@ SCHEDULES: Final = (
             (1, _select_where("value % 3 = 0")),
             (1, COMMIT),
         ),
-        lambda execution: 12 in execution.values_read(4),
         related_mutant="AddsUpWhatMoves",
     ),
     Schedule(
         "G-single-w",
-        "read skew in a write: DELETE misses a row that existed at the time of an earlier read",
+        "read skew in a write: a read precedes another transaction's commit, and a DELETE follows it",
         (
             (1, _read(1)),
             (2, _write(1, 12)),
@@ -241,17 +267,24 @@ SCHEDULES: Final = (
             (1, "DELETE FROM test WHERE value = 20"),
             (1, COMMIT),
         ),
-        lambda execution: (
-            _have_both_committed(execution) and execution.values_read(1) == [10] and 2 in execution.final_rows
-        ),
+        alternatives=[
+            (
+                (1, _read(1)),
+                (2, SELECT_ALL),
+                (2, _write(1, 12)),
+                (2, _write(2, 18)),
+                (1, "DELETE FROM test WHERE value = 20"),
+                (2, COMMIT),
+                (1, COMMIT),
+            )
+        ],
         related_mutant="AddsUpWhatMoves",
     ),
     Schedule(
         "G2-item",
         "write skew: two transactions read both rows, and each writes a different one",
         ((1, SELECT_ALL), (2, SELECT_ALL), (1, _write(1, 11)), (2, _write(2, 21)), (1, COMMIT), (2, COMMIT)),
-        lambda execution: _have_both_committed(execution) and execution.values_read(1, 2) == [10, 20, 10, 20],
-        "CallsItSerializable",
+        mutant="CallsItSerializable",
     ),
     Schedule(
         "G2",
@@ -264,7 +297,6 @@ SCHEDULES: Final = (
             (1, COMMIT),
             (2, COMMIT),
         ),
-        lambda execution: _have_both_committed(execution) and not execution.values_read(1, 2),
         related_mutant="CallsItSerializable",
     ),
     Schedule(
@@ -279,7 +311,6 @@ SCHEDULES: Final = (
             (1, _write(1, 0)),
             (1, COMMIT),
         ),
-        lambda execution: {1, 2, 3} <= execution.committed and execution.values_read(4) == [10, 25],
-        "TrustsWhoOnlyReads",
+        mutant="TrustsWhoOnlyReads",
     ),
 )

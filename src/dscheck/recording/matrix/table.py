@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from threading import Event
@@ -74,17 +74,13 @@ def compute_rows(
 
         def compute_cell(level: str, schedule: Schedule) -> Cell:
             with server.at_level(level) as target, server.at_level(level) as probe_database:
-                executions = [
-                    execute_schedule(schedule, target, probe_database)
+                runs = [
+                    _try_interleavings(schedule, target, probe_database)
                     for _ in range(repetitions)
                     if not stop_event.is_set()
                 ]
-                return _build_cell(
-                    schedule,
-                    executions,
-                    _build_account(schedule, executions, level) + strictness,
-                    repetitions,
-                )
+                account = _build_account(schedule, runs, level) + strictness
+                return _build_cell(schedule, runs, account, repetitions)
 
         try:
             for level in levels or server.list_levels():
@@ -93,8 +89,19 @@ def compute_rows(
             stop_event.set()  # after an error or Ctrl-C, skip the remaining repetitions
 
 
-def _build_account(schedule: Schedule, executions: Sequence[Execution], level: str) -> Account:
+def _try_interleavings(schedule: Schedule, database: Database, probe_database: Database) -> list[Execution]:
+    """Execute the interleavings of a schedule until one shows its anomaly. That is one run."""
+    executions = []
+    for steps in (schedule.steps, *schedule.alternatives):
+        executions.append(execute_schedule(replace(schedule, steps=steps), database, probe_database))
+        if schedule.shows_anomaly(executions[-1]):
+            break
+    return executions
+
+
+def _build_account(schedule: Schedule, runs: Sequence[Sequence[Execution]], level: str) -> Account:
     """Count the transactions by outcome, and report the executions that tested nothing."""
+    executions = [execution for run in runs for execution in run]
     total = len({number for number, _ in schedule.steps}) * len(executions)
     committed, refused = (
         sum(len(execution.committed) for execution in executions),
@@ -106,21 +113,22 @@ def _build_account(schedule: Schedule, executions: Sequence[Execution], level: s
     )
     remedy = "look for triggers, policies or a proxy that interfere with new tables"
     return Account(
-        exercised=(Exercise("schedule", len(executions)), Exercise("transaction", total, parts)),
+        exercised=(Exercise("schedule", len(runs)), Exercise("transaction", total, parts)),
         untested=tuple(Doubt(f"at {level}, {reason}", remedy) for reason in dict.fromkeys(reasons) if reason),
     )
 
 
 def _build_cell(
-    schedule: Schedule, executions: Sequence[Execution], account: Account, repetitions: int
+    schedule: Schedule, runs: Sequence[Sequence[Execution]], account: Account, repetitions: int
 ) -> Cell:
     """Summarise the executions of a schedule. After an interrupt there are fewer than `repetitions`."""
-    anomalous, completed = sum(map(schedule.shows_anomaly, executions)), len(executions)
+    executions = [execution for run in runs for execution in run]
+    anomalous, completed = sum(map(schedule.shows_anomaly, executions)), len(runs)
     waited = any(execution.waited for execution in executions)
     aborted = any(execution.aborted for execution in executions)
     is_prevented = not anomalous and account.verdict(complete=completed == repetitions) is Verdict.HOLDS
     mark = "X" if anomalous == repetitions else ("v" if is_prevented else "?") + "w" * waited + "a" * aborted
     counts = {"wrong": anomalous, "played": completed}
     return Cell(
-        schedule, mark, f"occurred in {anomalous} of {completed} executions", counts, schedule.model, account
+        schedule, mark, f"occurred in {anomalous} of {completed} runs", counts, schedule.model, account
     )

@@ -274,4 +274,9 @@ class SqlSession(Session):
         )
 
 
+def count_changed_rows(session: SqlSession) -> int:
+    """Return how many rows the last statement of a session changed, or -1 if the driver does not know."""
+    return int(getattr(session._cursor, "rowcount", -1))
+
+
 aliases.names(__name__, {"CONNECTIONS": "MAX_CONNECTIONS"})
