@@ -280,9 +280,9 @@ def test_invalid_token_is_replaced(server: UserServer) -> None:
 
 
 @pytest.mark.parametrize("name", [system_param("redis"), system_param("valkey")])
-def test_cluster_and_replica_are_refused(name: str, tmp_path: Path, servers) -> None:
+def test_cluster_without_slots_and_replica_are_refused(name: str, tmp_path: Path, servers) -> None:
     for options, message in (
-        (["--cluster-enabled", "yes", "--cluster-port", find_free_port()], "Redis Cluster"),
+        (["--cluster-enabled", "yes", "--cluster-port", find_free_port()], "serves all slots"),
         (["--replicaof", "127.0.0.1", servers(name).port], "is a replica"),
     ):
         with run_redis(name, tmp_path, port := find_free_port(), *options):

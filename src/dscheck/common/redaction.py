@@ -17,9 +17,11 @@ _IN_TEXT: Final = (
     re.compile(rf"""{_KEY}('(?:\\.|[^'\\\n]){{0,1024}}'|"[^"\n]{{0,1024}}"|[^\s&]+)"""),
 )
 """Passwords within any text, where white space ends a URL.  Repeats are bounded to keep the time linear."""
+_PORT: Final = r"\d+(?:,[\w.-]+:\d+)*+"
+"""A port, and any further nodes of a cluster."""
 _IN_ARGUMENT: Final = (
     # user:password@host, with or without a scheme; an @ in the value of a later parameter is not its end
-    re.compile(r"^(?>[^@]*?://|[\w+=-]*:/)?+[^:]*+:(?!\d+/[^@?]*\?\w+=|//)(.+)@", re.DOTALL),
+    re.compile(rf"^(?>[^@]*?://|[\w+=-]*:/)?+[^:]*+:(?!{_PORT}/[^@?]*\?\w+=|//)(.+)@", re.DOTALL),
     re.compile(r"^[^@]*?://[^:/@\[]*+:(?!\d*(?:[/?,]|$))([^@]+)$"),  # the same with the host forgotten
     re.compile(rf"[?&]\w{{0,9}}{_KEY}(.+?)(?=&\w+=|\Z)", re.DOTALL),
     re.compile(rf"{_KEY}('(?:\\.|[^'\\])*+'?|.+?(?=[\s;&]\w+ ?=|\Z))", re.DOTALL),
@@ -40,7 +42,7 @@ def redact(text: str, arguments: Iterable[str] = ()) -> str:
     stored.add(os.environ.get("ETCDCTL_USER", "").partition(":")[2])
     for argument in arguments:
         stored = {secret for secret in stored if secret not in argument}
-        if not (passwords := [argument[start:end] for start, end in _spans(argument, _IN_ARGUMENT)]):
+        if not (passwords := find_passwords(argument)):
             continue
         public = _masked(argument, _IN_ARGUMENT)
         for form in (str, lambda one: repr(one)[1:-1], lambda one: str(Path(one))):
@@ -52,6 +54,11 @@ def redact(text: str, arguments: Iterable[str] = ()) -> str:
     for secret in sorted((one for one in secrets | stored if len(one) >= _SHORTEST), key=len, reverse=True):
         text = re.sub(rf"(?:(?<![^\W_])|(?<=\\[nrt])){re.escape(secret)}(?![^\W_])", _MASK, text)
     return text
+
+
+def find_passwords(argument: str) -> list[str]:
+    """Return the parts of an argument that are, or could be, passwords."""
+    return [argument[start:end] for start, end in _spans(argument, _IN_ARGUMENT)]
 
 
 def _spans(text: str, patterns: Iterable[re.Pattern[str]]) -> list[tuple[int, int]]:

@@ -12,10 +12,12 @@ from urllib.parse import unquote
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.systems.urls import invalid_url_error, parse_url
+from dscheck.recording.systems.urls import invalid_url_error, parse_url, split_nodes
 
 _TIMEOUT_SECONDS: Final = 5.0
-"""The time limit for connecting and for each reply. The server may be far away, and no fault is injected."""
+"""The time limit for connecting and for each reply. The server may be far away."""
+_CLUSTER_TIMEOUT_SECONDS: Final = 2.0
+"""The same if there are several nodes, so that clients give up on a paused one during the fault."""
 _TLS_SCHEMES: Final = ("rediss", "valkeys", "etcds")
 _TLS_PARAMETERS: Final = ("cacert", "cert", "key", "insecure")
 _PARAMETERS: Final = ("user", "password", "db", "prefix", *_TLS_PARAMETERS)
@@ -26,11 +28,12 @@ _SYNONYMS: Final = {
     "ssl_keyfile": "key",
 }
 """The names that redis-py uses."""
+_INSECURE_BY_CERT_REQS: Final = {"none": "true", "optional": "false", "required": "false"}
 
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """A user's server. An empty `user` or `password` means that none was given."""
+    """A node of a user's server. An empty `user` or `password` means that none was given."""
 
     host: str
     port: int
@@ -40,11 +43,12 @@ class Endpoint:
     prefix: str
     """The start of the run's key prefix, for a user who may write only some keys."""
     tls: ssl.SSLContext | None
+    timeout: float
 
     def connect(self) -> socket.socket:
         """Open a connection, with TLS if the URL demands it. Raises NoEffect on failure."""
         try:
-            connection = socket.create_connection((self.host, self.port), _TIMEOUT_SECONDS)
+            connection = socket.create_connection((self.host, self.port), self.timeout)
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         except (OSError, UnicodeError) as error:
             raise NoEffect(f"cannot connect: {error}") from error
@@ -66,13 +70,17 @@ class Endpoint:
         return "check the port; if it uses TLS, add an s to the URL's scheme"
 
 
-def parse_endpoint(url: str, default_port: int, defaults: dict[str, str]) -> Endpoint:
-    """Parse a URL. `defaults` has values from the environment, by parameter. Raises DscheckError."""
+def parse_endpoints(url: str, default_port: int, defaults: dict[str, str]) -> list[Endpoint]:
+    """Return a URL's nodes. `defaults` has values from the environment, by parameter. Raises DscheckError."""
     parts = parse_url(url)
     given: dict[str, str] = {}
     for pair in filter(None, parts.query.split("&")):
         name, _, value = pair.partition("=")
         given[_SYNONYMS.get(name, name)] = _decode(value)
+    if (requirement := given.pop("ssl_cert_reqs", None)) is not None:
+        if requirement.lower() not in _INSECURE_BY_CERT_REQS:
+            raise invalid_url_error(url, "ssl_cert_reqs must be none, optional or required")
+        given["insecure"] = _INSECURE_BY_CERT_REQS[requirement.lower()]
     if given.keys() - {*_PARAMETERS} or parts.fragment:
         raise invalid_url_error(url, f"its parameters must be among {', '.join(_PARAMETERS)}")
     if not parts.hostname:
@@ -85,19 +93,25 @@ def parse_endpoint(url: str, default_port: int, defaults: dict[str, str]) -> End
     given |= {"db": path} if (path := parts.path.strip("/")) else {}
     settings = {name: value for name, value in defaults.items() if value} | given
     if parts.username and "password" not in settings:  # redis-cli takes it for a password: do not print it
-        forms = f"{parts.scheme}://USER:PASSWORD@HOST or {parts.scheme}://:PASSWORD@HOST"
         raise DscheckError(
-            f"the URL has a user but no password: write {forms}, or set the password's variable"
+            "the URL has a user but no password: write USER:PASSWORD@ or :PASSWORD@ before the host, "
+            "or set the password's variable"
         )
-    return Endpoint(
-        parts.hostname,
-        default_port if parts.port is None else parts.port,
-        settings.get("user", ""),
-        settings.get("password", ""),
-        settings.get("db", ""),
-        settings.get("prefix", ""),
-        _create_tls_context(settings) if has_tls else None,
-    )
+    nodes = [parse_url(node) for node in split_nodes(url)]
+    tls = _create_tls_context(settings) if has_tls else None
+    return [
+        Endpoint(
+            node.hostname or "",
+            default_port if node.port is None else node.port,
+            settings.get("user", ""),
+            settings.get("password", ""),
+            settings.get("db", ""),
+            settings.get("prefix", ""),
+            tls,
+            _TIMEOUT_SECONDS if len(nodes) == 1 else _CLUSTER_TIMEOUT_SECONDS,
+        )
+        for node in nodes
+    ]
 
 
 def _decode(text: str) -> str:

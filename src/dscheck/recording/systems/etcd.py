@@ -46,7 +46,7 @@ class Etcd(System):
         """Start private servers or, given a URL, reserve a key prefix on the user's server."""
         if self.url:
             self.key_space = EtcdKeys(self.url, self.schema_name)
-            self.ports = [self.key_space.endpoint.port]
+            self.ports = [endpoint.port for endpoint in self.key_space.endpoints]
             self.key_space.reserve()
             return
         hosts = self.network.hosts
@@ -86,14 +86,14 @@ class Etcd(System):
     def connect(self, node: int) -> GatewayConnection:
         """Connect to a node. Raises NoEffect on failure, because no request has been sent yet."""
         if self.key_space:
-            return self.key_space.connect()
+            return self.key_space.connect(node)
         host, port = self.network.hosts[node], self.ports[node]
         return GatewayConnection(open_connection(host, host.address, port), host.address, port)
 
     def _get_status(self, node: int) -> dict[str, Any]:
         """Return a node's status, or an empty dictionary if it does not respond."""
         with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
-            return session.run("maintenance/status")
+            return session.request("maintenance/status", {})
         return {}
 
     def version(self) -> str:
@@ -101,19 +101,20 @@ class Etcd(System):
 
     def answers(self, node: int = 0) -> bool:
         if self.key_space:  # the user may lack the permission for the status
-            with closing(self.session()) as session, suppress(NoEffect, *session.errors):
+            with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
                 return bool(session.run("kv/range", {"key": encode(session.key_prefix)}))
             return False
         return bool(self._get_status(node))
 
     def leader(self) -> int | None:
-        if self.key_space:
+        if self.key_space and len(self.ports) == 1:
             return super().leader()
         statuses = [self._get_status(node) for node in range(len(self.ports))]
         if not all(statuses) or len({status.get("leader") for status in statuses}) > 1:
             return None
         members = [status["header"]["member_id"] for status in statuses]
-        return members.index(statuses[0]["leader"]) if "leader" in statuses[0] else None
+        leader = statuses[0].get("leader")
+        return members.index(leader) if leader in members else None  # a URL may leave members out
 
 
 class EtcdSession(Session):
@@ -135,9 +136,10 @@ class EtcdSession(Session):
         body = values[0] if values else {}
         if self._key_space:
             self._key_space.require_own_keys(statement, body)
-        return self._request(statement, body)
+        return self.request(statement, body)
 
-    def _request(self, path: str, body: object) -> dict[str, Any]:
+    def request(self, path: str, body: object) -> dict[str, Any]:
+        """Like `run`, but also for requests that name no key of the run."""
         self._connection = self._connection or self._system.connect(self._node)
         try:
             if self._key_space:
@@ -172,11 +174,11 @@ class EtcdSession(Session):
     def lend(self, key: int, name: int, seconds: float) -> bool:
         """Create a key that expires with an etcd lease."""
         lease = str(self._first_lease + name)
-        self._request("lease/grant", {"ID": lease, "TTL": ceil(seconds)})
+        self.request("lease/grant", {"ID": lease, "TTL": ceil(seconds)})
         return self._put_if(_IS_ABSENT, {**self._encode_pair(f"lock {key}", name), "lease": lease})
 
     def give_back(self, key: int, name: int) -> None:
-        self._request("lease/revoke", {"ID": str(self._first_lease + name)})
+        self.request("lease/revoke", {"ID": str(self._first_lease + name)})
 
     def add(self, element: int) -> None:
         self.run("kv/put", self._encode_pair(f"{_ELEMENT_PREFIX}{element}", ""))

@@ -10,7 +10,7 @@ from secrets import randbelow
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.systems.endpoint import parse_endpoint
+from dscheck.recording.systems.endpoint import parse_endpoints
 from dscheck.recording.systems.etcd_gateway import (
     GatewayConnection,
     GatewayError,
@@ -19,6 +19,7 @@ from dscheck.recording.systems.etcd_gateway import (
     select_prefix,
 )
 from dscheck.recording.systems.key_space import KeySpace
+from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.systems.urls import invalid_url_error
 from dscheck.recording.systems.versions import require_supported
 
@@ -35,15 +36,18 @@ class EtcdKeys(KeySpace):
         defaults = {key: os.environ.get(f"ETCDCTL_{key.upper()}", "") for key in ("cacert", "cert", "key")}
         defaults["user"], _, password = os.environ.get("ETCDCTL_USER", "").partition(":")
         defaults["password"] = os.environ.get("ETCDCTL_PASSWORD") or password
-        super().__init__(url, parse_endpoint(url, 2379, defaults), name)
-        if self.endpoint.database:
+        super().__init__(url, parse_endpoints(url, 2379, defaults), name)
+        if self.endpoints[0].database:
             raise invalid_url_error(url, "etcd has no databases, and ?prefix=TEXT sets the start of the keys")
         self.first_lease = (1 + randbelow((1 << 31) - 1)) * _LEASE_IDS
-        self._token: str | None = None if self.endpoint.user else ""
+        self._token: str | None = None if self.endpoints[0].user else ""
+        self._admin_node = 0
+        """The node that checks and removes the keys. It changes after an error."""
 
-    def connect(self) -> GatewayConnection:
-        """Connect. Raises NoEffect on failure."""
-        return GatewayConnection(self.endpoint.connect(), self.endpoint.host, self.endpoint.port)
+    def connect(self, node: int) -> GatewayConnection:
+        """Connect to a node. Raises NoEffect on failure."""
+        endpoint = self.endpoints[node]
+        return GatewayConnection(endpoint.connect(), endpoint.host, endpoint.port)
 
     def request(self, connection: GatewayConnection, path: str, body: object) -> dict[str, Any]:
         """Send a request once, after logging in if there is no valid token."""
@@ -58,7 +62,7 @@ class EtcdKeys(KeySpace):
             raise OSError("the token has expired") from None
 
     def _log_in(self, connection: GatewayConnection) -> str:
-        login = {"name": self.endpoint.user, "password": self.endpoint.password}
+        login = {"name": self.endpoints[0].user, "password": self.endpoints[0].password}
         try:
             return str(connection.request("/v3/auth/authenticate", login).get("token", ""))
         except (OSError, HTTPException, ValueError) as error:
@@ -68,11 +72,23 @@ class EtcdKeys(KeySpace):
             raise OSError(f"cannot log in: {error}") from None
 
     def _request_once(self, path: str, body: object) -> dict[str, Any]:
-        with closing(self.connect()) as connection:
-            return self.request(connection, f"/v3/{path}", body)
+        try:
+            with closing(self.connect(self._admin_node)) as connection:
+                return self.request(connection, f"/v3/{path}", body)
+        except (NoEffect, OSError, HTTPException):
+            self._admin_node = (self._admin_node + 1) % len(self.endpoints)
+            raise
 
-    def _inspect(self) -> None:
-        with closing(self.connect()) as connection:
+    def _shares_data(self, node: int) -> bool:
+        return self._get_cluster_id(node) == self._get_cluster_id(0)
+
+    def _get_cluster_id(self, node: int) -> object:
+        with closing(self.connect(node)) as connection:
+            reply = self.request(connection, "/v3/kv/range", {"key": encode(self.prefix)})
+        return reply.get("header", {}).get("cluster_id")
+
+    def _inspect(self, node: int) -> None:
+        with closing(self.connect(node)) as connection:
             version = connection.request("/version").get("etcdserver")
         if not version:
             raise DscheckError(f"{self.label} is not an etcd server: check the port")
@@ -99,7 +115,7 @@ class EtcdKeys(KeySpace):
 
     def _remove(self) -> None:
         self._request_once("kv/deleterange", select_prefix(self.prefix))
-        with closing(self.connect()) as connection:
+        with closing(self.connect(self._admin_node)) as connection:
             for lease in self._list_leases():
                 try:
                     self.request(connection, "/v3/lease/revoke", {"ID": str(lease)})

@@ -13,8 +13,10 @@ from dscheck.common.redaction import redact
 from dscheck.recording.processes import wait_until
 from dscheck.recording.systems.connection_errors import find_advice, strip_noise
 from dscheck.recording.systems.endpoint import Endpoint
+from dscheck.recording.systems.failover import foreign_node_error
 from dscheck.recording.systems.schema import SchemaLeftError
 from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.systems.urls import list_addresses
 
 _REMOVAL_TIMEOUT_SECONDS: Final = 15.0
 """A failed removal is retried for this long."""
@@ -24,17 +26,21 @@ _ERRORS: Final = (NoEffect, OSError, HTTPException, ValueError)
 class KeySpace(ABC):
     """The keys that start with `prefix`. They are removed only if there were none before the run."""
 
-    def __init__(self, url: str, endpoint: Endpoint, name: str) -> None:
-        self._url, self.endpoint = url, endpoint
+    def __init__(self, url: str, endpoints: list[Endpoint], name: str) -> None:
+        self._url, self.endpoints = url, endpoints
         self.label = redact(url, [url])
-        self.prefix = f"{endpoint.prefix}{name}:"
+        self.prefix = f"{endpoints[0].prefix}{name}:"
         self.version = ""
         """The product name and version, once the prefix is reserved."""
         self._is_owned = False
 
     @abstractmethod
-    def _inspect(self) -> None:
-        """Set `version`. Raises DscheckError if a run cannot work on this server."""
+    def _inspect(self, node: int) -> None:
+        """Set `version`. Raises DscheckError if a run cannot work on this node."""
+
+    @abstractmethod
+    def _shares_data(self, node: int) -> bool:
+        """Return whether a node is in the cluster that has the run's keys. It may write one of them."""
 
     @abstractmethod
     def _is_empty(self) -> bool:
@@ -54,12 +60,20 @@ class KeySpace(ABC):
 
     def reserve(self) -> None:
         """Check the server, the login and the permissions. Raises DscheckError."""
+        nodes = range(len(self.endpoints))
+        for node in nodes:
+            with self._explain_errors(node):
+                self._inspect(node)
         with self._explain_errors():
-            self._inspect()
             if not self._is_empty():
                 raise DscheckError(f"{self.label}: the key prefix {self.prefix} is in use; run again")
             self._probe_removal()
         self._is_owned = True
+        if len(nodes) > 1:  # unrelated servers would look like a cluster that loses writes
+            for node in nodes:
+                with self._explain_errors(node):
+                    if not self._shares_data(node):
+                        raise foreign_node_error(self._url, node)
 
     def release(self) -> None:
         """Remove the run's keys. Raises SchemaLeftError on failure."""
@@ -88,14 +102,16 @@ class KeySpace(ABC):
         )
 
     @contextmanager
-    def _explain_errors(self) -> Iterator[None]:
+    def _explain_errors(self, node: int | None = None) -> Iterator[None]:
         try:
             yield
         except _ERRORS as error:
             message = self._summarize(error)
             advice = self._advise(message) or find_advice(message)
             if not advice and not isinstance(error, NoEffect):
-                advice = self.endpoint.transport_advice
+                advice = self.endpoints[0].transport_advice
+            if node is not None and len(self.endpoints) > 1:
+                message = f"node {list_addresses(self._url)[node]}: {message}"
             # the cause is not redacted
             raise DscheckError(f"{self.label}: {message}{advice and '; '}{advice}") from None
 

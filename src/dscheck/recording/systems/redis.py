@@ -16,7 +16,7 @@ from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
 from dscheck.recording.systems.redis_keys import RedisKeys, describe_server
-from dscheck.recording.systems.resp import RespConnection
+from dscheck.recording.systems.resp import ErrorReply, RespConnection
 from dscheck.recording.systems.system import NoEffect, System, open_connection
 
 _PROGRAM: Final = Program("redis-server", "redis-server", "Redis")
@@ -69,13 +69,7 @@ class Redis(System):
     def start(self) -> None:
         """Start private servers or, given a URL, reserve a key prefix on the user's server."""
         if self.url:
-            if self.level == "replica":
-                raise DscheckError(
-                    "a URL names only the primary, so there is no replica to read: use `primary`"
-                )
-            self.key_space = RedisKeys(self.url, self.schema_name)
-            self.ports = [self.key_space.endpoint.port]
-            self.key_space.reserve()
+            self._reserve_keys()
             return
         hosts = self.network.hosts
         self.ports = [find_free_port() for _ in hosts]
@@ -89,6 +83,18 @@ class Redis(System):
             )
             self.servers.append(server)
         self.launch()
+
+    def _reserve_keys(self) -> None:
+        self.key_space = RedisKeys(self.url, self.schema_name)
+        self.ports = [endpoint.port for endpoint in self.key_space.endpoints]
+        if self.level == "replica" and len(self.ports) == 1:
+            raise DscheckError(
+                "the URL names only the primary, so there is no replica to read: add the replicas, as in "
+                "redis://a:6379,b:6379, or use `primary`"
+            )
+        self.key_space.reserve()
+        if self.level == "replica" and self.key_space.is_sharded:
+            raise DscheckError("dscheck cannot read from the replicas of a Redis Cluster: use `primary`")
 
     def create_server(self, executable: str, name: str, host: Host, port: int, *settings: str) -> Server:
         """Return a Redis or Sentinel server with its own configuration file, which it rewrites as it runs."""
@@ -136,14 +142,14 @@ class Redis(System):
     def connect_locally(self, node: int) -> RespConnection:
         """Connect from a node's host to the server on that host."""
         if self.key_space:
-            return self.key_space.connect()
+            return self.key_space.connect(node)
         host = self.network.hosts[node]
         return RespConnection(open_connection(host, host.address, self.ports[node]))
 
     def connect_to_primary(self, node: int) -> RespConnection:
         """Connect from a node's host to the primary."""
         if self.key_space:
-            return self.key_space.connect()
+            return self.key_space.connect_to_primary(node)
         return RespConnection(open_connection(self.network.hosts[node], *self._primary_address))
 
     def version(self) -> str:
@@ -158,8 +164,12 @@ class Redis(System):
         return bool(_try_command(self.connect_locally, node, "PING") == "PONG")
 
     def leader(self) -> int | None:
-        if self.key_space:
+        if self.key_space and len(self.ports) == 1:
             return super().leader()
+        if self.key_space:
+            nodes, connect = range(len(self.ports)), self.key_space.connect_if_primary
+            primaries = [node for node in nodes if _try_command(connect, node, "SCAN", "0", "COUNT", "1")]
+            return primaries[0] if len(primaries) == 1 and all(map(self.answers, nodes)) else None
         roles = [_try_command(self.connect_locally, node, "ROLE") or [""] for node in range(len(self.ports))]
         links = [role[3] if role[0] == "slave" else role[0] for role in roles]
         is_healthy = sorted(links) == ["connected"] * (len(links) - 1) + ["master"]
@@ -286,7 +296,7 @@ class RedisSession(Consumer):
         connection = self._connect(role)
         try:
             return connection.execute(*words)
-        except NoEffect as error:  # the primary may have changed
+        except (NoEffect, ErrorReply) as error:  # the primary may have changed
             self.close()
             if _INVALID.search(str(error)):
                 mark_invalid(error, *words)

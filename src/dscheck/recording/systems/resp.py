@@ -2,10 +2,35 @@
 
 from __future__ import annotations
 
+import re
 import socket
-from typing import Any
+from collections.abc import Iterator
+from typing import Any, Final
 
 from dscheck.recording.systems.system import NoEffect
+
+_SERVER_REFUSAL: Final = re.compile(
+    r"(READONLY|LOADING|OOM|NOAUTH|MASTERDOWN|EXECABORT|BUSY|MISCONF|NOREPLICAS|DENIED|NOSCRIPT"
+    r"|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|CROSSSLOT)\b"
+    r"|ERR (max number of clients|Error compiling script)"
+    r"|ERR Error running script .{0,200}: -(READONLY|OOM|MISCONF|NOREPLICAS) "  # before Redis 7
+)
+"""Errors that depend on the server's state. Even a script gets them before its first write."""
+_COMMAND_REFUSAL: Final = re.compile(
+    r"(WRONGTYPE|NOPERM|BUSYKEY|BUSYGROUP|NOGROUP)\b"
+    r"|ERR (unknown (sub)?command|wrong number of arg|syntax error|(hash )?value is (not an?|out of range)"
+    r"|invalid (stream id|expire time)|no such key|index out of range|increment or decrement would overflow"
+    r"|the ID specified in XADD)",
+    re.IGNORECASE,
+)
+"""Errors with which one command is rejected. A script may have written before it gets one."""
+_SCRIPT_COMMANDS: Final = frozenset({"EVAL", "EVALSHA", "FCALL"})
+_SETUP_COMMANDS: Final = frozenset({"AUTH", "SELECT", "HELLO", "INFO", "COMMAND", "SCAN"})
+"""They change no data, whatever the reply."""
+
+
+class ErrorReply(OSError):  # noqa: N818 - the protocol's term
+    """An error reply after which the command may have taken effect, such as a proxy's timeout."""
 
 
 class RespConnection:
@@ -16,25 +41,34 @@ class RespConnection:
         self._reader = connection.makefile("rb")
 
     def execute(self, *words: object) -> Any:
-        """Return the reply to a command. Raises NoEffect on an error reply, and OSError if indeterminate."""
+        """Return the reply to a command. Raises NoEffect on a known refusal, and OSError if indeterminate."""
         parts = [str(word).encode(errors="surrogateescape") for word in words]
         request = b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
         self._socket.sendall(b"*%d\r\n%s" % (len(parts), request))
-        return self._read_reply()
+        reply = self._read_reply()
+        if isinstance(reply, ErrorReply) and _is_refusal(str(words[0]).upper(), str(reply)):
+            raise NoEffect(str(reply))
+        # Redis does not roll back: after an error within EXEC's reply, the other commands have run.
+        if error := next(_find_errors(reply), None):
+            raise error
+        return reply
 
     def _read_reply(self) -> Any:
+        """Read a whole reply. Errors are returned, so that the rest of an array is read too."""
         line = self._decode_line(self._reader.readline())
         kind, text = line[:1], line[1:]
         match kind:
             case "+":
                 return text
             case "-":
-                raise NoEffect(text)
-            case ":":
+                return ErrorReply(text)
+            case ":" if text.removeprefix("-").isdecimal():
                 return int(text)
-            case "$":
-                return self._decode_line(self._reader.read(int(text) + 2)) if text != "-1" else None
-            case "*":
+            case "$" | "*" if text == "-1":
+                return None
+            case "$" if text.isdecimal():
+                return self._decode_line(self._reader.read(int(text) + 2))
+            case "*" if text.isdecimal():
                 return [self._read_reply() for _ in range(int(text))]
         raise ConnectionError("the reply is not in the Redis protocol")
 
@@ -47,3 +81,18 @@ class RespConnection:
     def close(self) -> None:
         self._reader.close()
         self._socket.close()
+
+
+def _is_refusal(command: str, message: str) -> bool:
+    """Return whether an error reply proves that the command changed nothing."""
+    if command in _SETUP_COMMANDS or _SERVER_REFUSAL.match(message):
+        return True
+    return command not in _SCRIPT_COMMANDS and bool(_COMMAND_REFUSAL.match(message))
+
+
+def _find_errors(reply: object) -> Iterator[ErrorReply]:
+    if isinstance(reply, ErrorReply):
+        yield reply
+    elif isinstance(reply, list):
+        for item in reply:
+            yield from _find_errors(item)

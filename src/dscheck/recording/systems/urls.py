@@ -1,4 +1,4 @@
-"""URLs of database servers: their validation, and the credentials for MariaDB."""
+"""URLs of database servers: their nodes, their validation, and the credentials for MariaDB."""
 
 from __future__ import annotations
 
@@ -10,8 +10,10 @@ from typing import Final
 from urllib.parse import SplitResult, unquote, unquote_to_bytes, urlsplit
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.redaction import redact
+from dscheck.common.redaction import find_passwords, redact
 
+_AUTHORITY: Final = re.compile(r"(?P<start>[^:/]*://(?:[^/?#]*@)?)(?P<nodes>[^/?#]*)(?P<end>.*)", re.DOTALL)
+_UNESCAPED: Final = re.compile(r"[@/?#&\[\]\s]|%(?![0-9A-Fa-f]{2})")
 _TLS: Final = re.compile("(?i)ssl|tls|usessl|requiressl")
 _OPTIONAL_TLS: Final = ("disabled", "disable", "preferred", "prefer", "false", "0")
 _GROUPS: Final = ("client", "client-server", "client-mariadb")
@@ -20,14 +22,39 @@ _GROUPS: Final = ("client", "client-server", "client-mariadb")
 
 def invalid_url_error(url: str, reason: str) -> DscheckError:
     """Return the error for a malformed URL.  Never pass a parser's message: those quote the password."""
-    advice = "in a password, write @ / ? # & % and space as %40 %2F %3F %23 %26 %25 and %20"
-    return DscheckError(f"{redact(url, [url])} is not a valid URL: {reason}; {advice}")
+    message = f"{redact(url, [url])} is not a valid URL: {reason}"
+    if any(map(_UNESCAPED.search, find_passwords(url))):
+        message += (
+            "; in a password, write @ / ? # & % [ ] and space as %40 %2F %3F %23 %26 %25 %5B %5D and %20"
+        )
+    return DscheckError(message)
+
+
+def split_nodes(url: str) -> list[str]:
+    """Return a URL for each node of a URL such as `etcd://me@a:2379,b:2379`. Each has the login and path."""
+    if not (parts := _AUTHORITY.fullmatch(url)):
+        return [url]
+    return [f"{parts['start']}{node}{parts['end']}" for node in parts["nodes"].split(",")]
 
 
 def parse_url(url: str) -> SplitResult:
-    """Parse a URL.  Raises DscheckError if a part of its password could be taken for a host, port or path."""
+    """Check all nodes of a URL, and return the parts of the first.
+
+    Raises DscheckError if it is malformed, or a part of its password could be taken for a host, port or path.
+    """
+    if re.match(r"[^/]*://[^/?#]*,\w+://", url):
+        raise invalid_url_error(url, "write the scheme and the login once, then HOST:PORT,HOST:PORT")
+    nodes = [_parse_node(node, url) for node in split_nodes(url)]
+    if len(nodes) > 1 and not all(node.hostname for node in nodes):
+        raise invalid_url_error(url, "one of its nodes has no host")
+    if len({(node.hostname, node.port) for node in nodes}) < len(nodes):
+        raise invalid_url_error(url, "it names a node twice")
+    return nodes[0]
+
+
+def _parse_node(node: str, url: str) -> SplitResult:
     try:
-        parts = urlsplit(url)
+        parts = urlsplit(node)
         parts.port  # noqa: B018 - parsed only now
     except ValueError:
         parts = None  # raise outside this block, so that the error is not chained
@@ -37,6 +64,11 @@ def parse_url(url: str) -> SplitResult:
     if re.match(r"[^@]*:", parts.netloc) and "@" in parts.path + keys + parts.fragment:
         raise invalid_url_error(url, "it has an @ after the host")
     return parts
+
+
+def list_addresses(url: str) -> list[str]:
+    """Return each node of a URL as it is written there: `HOST` or `HOST:PORT`."""
+    return [parse_url(node).netloc.rpartition("@")[2] for node in split_nodes(url)]
 
 
 def find_mariadb_login(url: str) -> tuple[str, bytes]:
