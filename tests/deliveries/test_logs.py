@@ -148,3 +148,16 @@ def test_a_log_transaction_needs_no_function_field(tmp_path: Path) -> None:
         assert read(path).functions == ("txn",)
     result = verify(path)
     assert (result.datatype, result.verdict) == ("log", Verdict.HOLDS)
+
+
+def test_failed_sends_are_not_counted_as_sent(tmp_path):
+    path = tmp_path / "log.edn"
+    path.write_text(
+        "{:type :invoke, :f :send, :value [[:send 0 1]], :process 0}\n"
+        "{:type :ok, :f :send, :value [[:send 0 [0 1]]], :process 0}\n"
+        "{:type :invoke, :f :send, :value [[:send 0 2]], :process 0}\n"
+        "{:type :fail, :f :send, :value [[:send 0 2]], :process 0}\n"
+        "{:type :invoke, :f :poll, :value [[:poll]], :process 1}\n"
+        "{:type :ok, :f :poll, :value [[:poll {0 [[0 1]]}]], :process 1}\n"
+    )
+    assert "1 record sent, 1 polled" in str(verify(path))

@@ -90,7 +90,7 @@ class LogChecker:
         )
 
     def __str__(self) -> str:
-        return f"{plural(len(self._sent), 'record')} sent, {len(self._polled):,} polled"
+        return f"{plural(self._send_counts.total(), 'record')} sent, {len(self._polled):,} polled"
 
     def warn_of_unpolled(self) -> tuple[str, ...]:
         """Return a warning if some acknowledged records were never polled."""
