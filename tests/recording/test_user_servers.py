@@ -257,6 +257,16 @@ def test_too_few_connections_are_an_error(user_server: Database, limit: int) -> 
     assert (completed.exit_code, "connections" in completed.output) == (4, True), completed.output
 
 
+@only_postgres
+@pytest.mark.parametrize("mode", ["session", "transaction"])
+def test_matrix_reports_a_pool_that_is_too_small(user_server: Database, mode: str, monkeypatch) -> None:
+    monkeypatch.setattr("dscheck.recording.matrix.execution._POOL_WAIT_SECONDS", 1)
+    with pgbouncer(user_server, f"pool_mode = {mode}", "default_pool_size = 2", IGNORE_OPTIONS) as url:
+        completed = dscheck("matrix", url, "--times", 1)
+    assert completed.exit_code == 4, completed.output
+    assert "enlarge the connection pool" in completed.output
+
+
 @both_databases
 def test_matrix_works_within_ten_connections(user_server: Database) -> None:
     with connection_limit(user_server, 10):

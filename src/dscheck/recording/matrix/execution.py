@@ -32,10 +32,33 @@ _PROBE_COUNT: Final = 10
 """Unrelated updates that must finish before a step counts as blocked; the machine may just be busy."""
 _POLL_SECONDS: Final = 0.005
 _TIMEOUT_SECONDS: Final = 60.0
+_CONCURRENT_SESSIONS: Final = 4
+"""The three transactions of the largest schedule, and the probe."""
+_POOL_WAIT_SECONDS: Final = 10.0
 
 
 class _Aborted(Exception):  # noqa: N818 - an expected outcome, not an error
     """The database aborted the transaction because of a conflict."""
+
+
+def require_connections(database: Database) -> None:
+    """Raise DscheckError unless enough transactions can be open at once. A pool makes the others wait."""
+    threads: list[_TransactionThread] = []
+    try:
+        for open_count in range(_CONCURRENT_SESSIONS):
+            threads.append(thread := _TransactionThread(database))
+            if wait([thread.submit("")], _POOL_WAIT_SECONDS).not_done:
+                raise DscheckError(
+                    f"{database.label}: with {open_count} transactions open, another did not begin within "
+                    f"{_POOL_WAIT_SECONDS:.0f} s; matrix needs {_CONCURRENT_SESSIONS + 1} connections, "
+                    "so enlarge the connection pool, or use the URL of the server itself"
+                )
+            with database.explain_errors():
+                thread.get_rows(0)
+    finally:
+        for thread in threads:
+            thread.close()
+    wait([thread.last_step for thread in threads], _TIMEOUT_SECONDS)
 
 
 def execute_schedule(schedule: Schedule, database: Database, probe_database: Database) -> Execution:

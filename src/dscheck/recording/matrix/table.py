@@ -14,7 +14,7 @@ from dscheck.common.account import Account, Doubt, Exercise, check_strictness
 from dscheck.common.verdict import Verdict
 from dscheck.recording.matrix import page
 from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
-from dscheck.recording.matrix.execution import execute_schedule
+from dscheck.recording.matrix.execution import execute_schedule, require_connections
 from dscheck.recording.matrix.schedules import SCHEDULES, Execution, Schedule
 from dscheck.recording.systems.sql import Database
 
@@ -71,6 +71,8 @@ def compute_rows(
         ThreadPoolExecutor(concurrency) as pool,
     ):
         version, stop_event = server.version(), Event()
+        if url:
+            require_connections(server)
 
         def compute_cell(level: str, schedule: Schedule) -> Cell:
             with server.at_level(level) as target, server.at_level(level) as probe_database:
