@@ -117,6 +117,7 @@ nav:
       - how-to/maelstrom.md
       - how-to/large-histories.md
       - how-to/record.md
+      - how-to/record-cluster.md
       - how-to/record-your-own.md
       - how-to/shared-code.md
   - Models:

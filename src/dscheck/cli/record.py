@@ -19,6 +19,7 @@ from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
+from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path
 from dscheck.recording.run import Run
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from dscheck.consistency.verification import Verification
 
 _system: Final = partial(option, "System")
+_command: Final = partial(option, "Faults by commands", show_default=True)
 _load: Final = partial(option, "Workload", show_default=True)
 _output: Final = partial(option, "Output")
 _outputs: Final = Outputs(Output("junit", "Write a JUnit XML report; implies --verify.", VERIFICATION_JUNIT))
@@ -65,6 +67,30 @@ _OPTIONS: Final = (
         multiple=True,
         type=click.Choice(list(FAULTS)),
         help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}.",
+    ),
+    _command(
+        "--fault-command",
+        "fault_commands",
+        nargs=3,
+        multiple=True,
+        metavar="NAME INJECT HEAL",
+        help="A fault that your commands inject and heal, also for a URL; repeatable. {node} in a command "
+        "is one random node, or the targets of NAME:leader, NAME:minority, NAME:majority or NAME:all.",
+    ),
+    _command(
+        "--node-names",
+        metavar="A,B,C",
+        help="The names for {node}, in the order of the nodes.  [default: the URL's hosts, or 1,2,3]",
+    ),
+    _command(
+        "--fault-duration",
+        type=parse_seconds,
+        metavar="T",
+        default="5s",
+        help="Time between the inject command and the heal command.",
+    ),
+    _command(
+        "--command-timeout", type=parse_seconds, metavar="T", default="60s", help="Time limit for a command."
     ),
     _load(
         "--workload",
@@ -158,7 +184,7 @@ def record(
     system. dscheck starts and stops the servers.
 
     SYSTEM can also be the URL of your own server, such as postgresql://me@localhost/test, redis://localhost
-    or etcd://localhost. dscheck uses its own schema or keys there, and removes them afterwards.
+    or etcd://a:2379,b:2379. dscheck uses its own schema or keys there, and removes them afterwards.
     """
     system, url = resolve_system(target)
     system = system.identify(url)
@@ -173,7 +199,7 @@ def record(
         processes=processes,
         rate=rate,
         seed=seed,
-        faults=faults,
+        faults=(*faults, *_pop_command_faults(options)),
         nodes=nodes or 0,
         program=program,
         allow_vacuous=allow_vacuous,
@@ -188,6 +214,16 @@ def record(
         )
     show([Line("note", f"recorded: {history}")], err=True)
     ctx.exit(_report_run(history, check, files))
+
+
+def _pop_command_faults(options: dict[str, Any]) -> list[CommandFault]:
+    """Remove the options of `--fault-command` from `options`, and return its faults."""
+    commands, names = options.pop("fault_commands"), options.pop("node_names")
+    seconds, timeout = options.pop("fault_duration"), options.pop("command_timeout")
+    if names is not None and not commands:
+        raise click.UsageError("--node-names is only for --fault-command: add one, or remove the names")
+    nodes = () if names is None else tuple(name.strip() for name in names.split(","))
+    return [CommandFault(*words, nodes=nodes, seconds=seconds, timeout=timeout) for words in commands]
 
 
 def _prepare_check(run: Run, *, strict: bool) -> Callable[[Path, str], Verification]:

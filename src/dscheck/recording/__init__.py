@@ -9,6 +9,8 @@
 # clocks      clock skew
 # disks       slow disks and power loss
 # faults      the nemesis: injects faults into servers and networks
+# commands    runs a user's commands, without a shell
+# command_faults  faults that a user's pair of commands injects and heals
 # clients     the threads and processes that run the clients
 # attempts    tracks which kinds of operations have succeeded so far
 # accounting  the account of what a run tested, stored in the header of its history

@@ -36,6 +36,10 @@ class Evidence:
     """For each fault, whether each of its injections took effect."""
     lacks_final_read: bool
     progress: Progress = field(default_factory=lambda: allocate_shared(Progress))
+    commands: set[str] = field(default_factory=set)
+    """The names of the faults that a user's commands inject."""
+    failed_heal: str = ""
+    """The error of the heal command that ended the run early, if any."""
 
     def build_account(self, history: Path, redact: Callable[[str], str]) -> Account:
         """Return the account of the run; `redact` masks passwords in the system's errors."""
@@ -62,12 +66,16 @@ class Evidence:
         if self.lacks_final_read:
             reason = "the final read did not complete, so lost data may have gone unnoticed"
             yield Doubt(reason, format_remedy(self.progress.last_error))
+        if self.failed_heal:
+            yield Doubt(
+                self.failed_heal, "the fault may still be in effect: heal it by hand, and record again"
+            )
         for name, injections in self.faults.items():
             if not any(injections):
-                yield Doubt(
-                    f"the fault {name} never took effect",
-                    suggest_remedy(name) if injections else "record again",
+                remedy = (
+                    "fix what `record` reported about it" if name in self.commands else suggest_remedy(name)
                 )
+                yield Doubt(f"the fault {name} never took effect", remedy if injections else "record again")
 
 
 def _count_outcomes(history: Path) -> dict[str, dict[str, int]]:

@@ -21,6 +21,7 @@ from dscheck.common.stored import RUN
 from dscheck.histories.recorder import Recorder, SharedRecorder
 from dscheck.recording.accounting import Evidence, build_initial_header, store_account
 from dscheck.recording.clients import ClientProcesses, ClientThreads
+from dscheck.recording.command_faults import CommandFault, HealError
 from dscheck.recording.faults import FAILOVER, POWER, SLOW_DISK, create_network, inject, require_servers
 from dscheck.recording.processes import wait_until
 from dscheck.recording.systems.invalid import raise_if_invalid
@@ -59,7 +60,8 @@ class Run:
     rate: float | None = None
     """Workload steps per second, over all clients. None means as fast as possible."""
     seed: int = 0
-    faults: tuple[str, ...] = ()
+    faults: tuple[str | CommandFault, ...] = ()
+    """Built-in faults by name, and faults that commands inject."""
     nodes: int = 0
     """The number of nodes; 0 means the system's default."""
     allow_vacuous: bool = False
@@ -86,9 +88,9 @@ class Run:
         """
         self._validate()
         nodes = self.nodes or self.database.sizes.start
-        syncs = any(fault.startswith(SLOW_DISK) for fault in self.faults)
+        syncs = any(fault.startswith(SLOW_DISK) for fault in self._built_in_faults)
         with (
-            closing(create_network(self.faults, self.database, nodes)) as network,
+            closing(create_network(self._built_in_faults, self.database, nodes)) as network,
             _create_folder(into, numbered) as folder,
             _tolerate_leftover_schema(folder, report),
             self.database.started(
@@ -101,15 +103,14 @@ class Run:
                 program=self.program,
             ) as database,
         ):
-            if self.faults:
-                require_servers(database)
+            self._check_faults(database)
             version = database.version()
             report(f"{version} is ready")
             if network.description:
                 report(network.description)
             with closing(database.session()) as session, _explain_errors(session, folder, report):
                 self.workload.prepare(session)
-                outcome = self._record_history(database, session, folder / HISTORY_FILE)
+                outcome = self._record_history(database, session, folder / HISTORY_FILE, report)
                 metadata = {
                     "schema": RUN.schema,
                     "system": version,
@@ -124,17 +125,35 @@ class Run:
                 )
         return folder / HISTORY_FILE
 
+    @property
+    def _built_in_faults(self) -> list[str]:
+        return [fault for fault in self.faults if isinstance(fault, str)]
+
+    @property
+    def _fault_names(self) -> list[str]:
+        return [fault if isinstance(fault, str) else fault.name for fault in self.faults]
+
+    def _check_faults(self, database: System) -> None:
+        for fault in self.faults:
+            if isinstance(fault, str):
+                require_servers(database)
+            else:
+                fault.check(database)
+
     def _validate(self) -> None:
         if (needs := self.workload.needs) not in self.database.offers:
             advice = f"use `--workload {self.database.default_workload}`"
             raise DscheckError(f"{self.database.name} does not support {needs} workloads: {advice}")
-        if self.url and self.faults:
+        for fault in self.faults:
+            if isinstance(fault, CommandFault) and self._fault_names.count(fault.name) > 1:
+                raise DscheckError(f"two faults have the name {fault.name}: rename one")
+        if self.url and self._built_in_faults:
             raise DscheckError(
                 f"cannot inject faults into {self.database.name}: dscheck did not start the server; "
-                f"remove `--fault`, or record `{self.database.name}` instead of the URL"
+                f"use `--fault-command`, or record `{self.database.name}` instead of the URL"
             )
         if self.url and self.nodes > self.database.sizes.start:
-            raise DscheckError("a URL names one running server: remove `--nodes`")
+            raise DscheckError("a URL names its running nodes: remove `--nodes`")
         if self.processes > self.clients:
             raise DscheckError(f"each process needs a client: add `--clients {self.processes}` or more")
         if self.processes > 1 and (self.database.requires_single_process or FAILOVER in self.faults):
@@ -154,21 +173,24 @@ class Run:
             "skew": workload.skew,
             "longest": workload.longest,
         }
-        fields = ("clients", "processes", "rate", "seconds", "seed", "faults")
-        return load | {name: getattr(self, name) for name in fields}
+        fields = ("clients", "processes", "rate", "seconds", "seed")
+        return load | {name: getattr(self, name) for name in fields} | {"faults": self._fault_names}
 
     def _redact(self, text: str) -> str:
         return redact(text, [self.url])
 
-    def _record_history(self, database: System, session: Session, history: Path) -> dict[str, Any]:
+    def _record_history(
+        self, database: System, session: Session, history: Path, report: Callable[[str], None]
+    ) -> dict[str, Any]:
         """Write the history with its account, also after an error; return the fields for run.json."""
         has_final_read = type(self.workload).finish is not Workload.finish
-        evidence = Evidence({name: [] for name in self.faults}, has_final_read)
+        evidence = Evidence({name: [] for name in self._fault_names}, has_final_read)
+        evidence.commands = set(self._fault_names) - set(self._built_in_faults)
         recorder_class = Recorder if self.processes == 1 else SharedRecorder
         recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(self.workload.header))
         try:
             with recorder:
-                self._drive(database, session, recorder, evidence)
+                self._drive(database, session, recorder, evidence, report)
         finally:
             account = evidence.build_account(history, self._redact) + Account(
                 allow_vacuous=self.allow_vacuous
@@ -176,7 +198,14 @@ class Run:
             store_account(account, history)
         return {"account": account.to_json(), "last_error": self._redact(evidence.progress.last_error)}
 
-    def _drive(self, database: System, session: Session, recorder: Recorder, evidence: Evidence) -> None:
+    def _drive(
+        self,
+        database: System,
+        session: Session,
+        recorder: Recorder,
+        evidence: Evidence,
+        report: Callable[[str], None],
+    ) -> None:
         """Run the clients and inject faults until the time is up, then do the final read."""
         progress, shared_numbers, is_single_process = evidence.progress, count(1), self.processes == 1
 
@@ -199,9 +228,8 @@ class Run:
             self._wait_for_first_success(progress, clients)
             while not clients.failure:
                 sleep(min(max(deadline - monotonic(), 0.0), _FAULT_INTERVAL_SECONDS))
-                for name in self.faults:  # inject each at least once, however short the run
-                    evidence.faults[name].append(inject(name, database, recorder, rng))
-                if monotonic() > deadline:
+                self._inject_each_fault(database, recorder, rng, evidence, report)
+                if monotonic() > deadline or evidence.failed_heal:
                     progress.overtime_ends = 0.0 if clients.failure else monotonic() + _OVERTIME_SECONDS
                     break
                 try:
@@ -218,6 +246,26 @@ class Run:
             final_reader.stop(_RECOVERY_TIMEOUT_SECONDS + _CLIENT_TIMEOUT_SECONDS)
         if failure := clients.failure or final_reader.failure:
             raise DscheckError(self._redact(str(failure))) if type(failure) is DscheckError else failure
+
+    def _inject_each_fault(
+        self,
+        database: System,
+        recorder: Recorder,
+        rng: Random,
+        evidence: Evidence,
+        report: Callable[[str], None],
+    ) -> None:
+        """Inject and heal each fault once, however short the run, unless a heal command fails."""
+        for fault in self.faults:
+            if isinstance(fault, str):
+                evidence.faults[fault].append(inject(fault, database, recorder, rng))
+                continue
+            try:
+                evidence.faults[fault.name].append(fault.strike(database, recorder, rng, report))
+            except HealError as error:
+                evidence.faults[fault.name].append(False)
+                evidence.failed_heal = str(error)
+                return
 
     def _wait_for_first_success(self, progress: Progress, clients: ClientThreads | ClientProcesses) -> None:
         """Wait for a successful step, so that faults hit a working system. Raises DscheckError on timeout."""
