@@ -213,6 +213,7 @@ def test_tls_verifies_both_sides(server: UserServer) -> None:
     identity = f"&cert={server.folder}/cert.pem&key={server.folder}/key.pem"
     record(server.url(query=authority + identity, tls="s"), "--processes", 2)
     record(server.url(query=f"&insecure=true{identity}", tls="s"))
+    record(server.url(query=f"&ssl_cert_reqs=none{identity}", tls="s"))
     assert "not trusted" in refuse(server.url(query=identity, tls="s"))
     by_name = server.url(query=authority + identity, tls="s").replace("127.0.0.1", "localhost")
     assert "not trusted" in refuse(by_name)

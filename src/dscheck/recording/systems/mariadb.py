@@ -20,13 +20,14 @@ from dscheck.recording.processes import (
 from dscheck.recording.systems import load_system_class
 from dscheck.recording.systems.placeholders import MARIADB_QUOTED
 from dscheck.recording.systems.programs import Program
-from dscheck.recording.systems.schema import Schema
-from dscheck.recording.systems.sql import MAX_CONNECTIONS, Database
+from dscheck.recording.systems.sql import MAX_CONNECTIONS
+from dscheck.recording.systems.sql_nodes import DatabaseServer
 from dscheck.recording.systems.urls import find_mariadb_login, parse_url
 from dscheck.recording.systems.versions import require_supported
 
 _ABORT_CODES: Final = frozenset({1213, 1205, 1020})
 """Deadlock, lock wait timeout, record changed since last read. Nothing is committed."""
+_READ_ONLY_CODES: Final = frozenset({1290, 1836})
 _INVALID: Final = frozenset(
     {
         *(1049, 1051, 1052, 1054, 1066, 1072, 1109, 1176, 1193, 1305, 1630),  # unknown or ambiguous names
@@ -45,7 +46,7 @@ _SOCKET_PARAMETERS: Final = ("unix_socket", "socket", "socketpath")
 """The URL parameter for a Unix socket, as SQLAlchemy, Prisma and Node's drivers spell it."""
 
 
-class MariaDB(Database):
+class MariaDB(DatabaseServer):
     """Its repeatable read is weaker than PostgreSQL's, unless `innodb_snapshot_isolation` is on."""
 
     name = "mariadb"
@@ -91,9 +92,7 @@ class MariaDB(Database):
     def start(self) -> None:
         """Start a private server or, given a URL, create a database on the user's server."""
         if self.schema_name:
-            self.schema = Schema(self.schema_name, self._open, self.module.Error)
-            with self.explain_errors():
-                self.schema.create()
+            self._reserve_schema()
             self._database = self.schema_name
         else:
             self._start_server()
@@ -146,12 +145,30 @@ class MariaDB(Database):
     def answers(self, node: int = 0) -> bool:
         with suppress(self.module.Error):
             # another program may have taken the port
-            self._open(database=self._database, read_timeout=_CONNECT_TIMEOUT_SECONDS).close()
+            url = self._node_urls[node]
+            self._open_node(url, database=self._database, read_timeout=_CONNECT_TIMEOUT_SECONDS).close()
             return True
         return False
 
-    def _open(self, **options: Any) -> Any:
-        url = self.url
+    def _is_replica(self, cursor: Any) -> bool:
+        """`read_only` alone does not suffice: a replica need not set it."""
+        cursor.execute("SELECT @@GLOBAL.read_only")
+        if cursor.fetchone()[0] not in (0, "OFF"):
+            return True
+        with suppress(self.module.Error):  # the user may lack the privilege
+            cursor.execute("SHOW REPLICA STATUS")
+            columns = [column[0] for column in cursor.description or ()]
+            return any(
+                column.endswith("_SQL_Running") and value == "Yes"
+                for row in cursor.fetchall()
+                for column, value in zip(columns, row, strict=True)
+            )
+        return False
+
+    def _is_read_only_error(self, error: BaseException) -> bool:
+        return bool(error.args) and error.args[0] in _READ_ONLY_CODES
+
+    def _open_node(self, url: str, **options: Any) -> Any:
         user, password = find_mariadb_login(url)
         try:
             connection = self.module.connect(

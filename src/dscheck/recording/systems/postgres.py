@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import closing, nullcontext, suppress
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
@@ -16,9 +16,9 @@ from dscheck.recording.processes import (
     run_setup_command,
 )
 from dscheck.recording.systems.programs import Program
-from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.search_path import create_pinned_cursor_class
-from dscheck.recording.systems.sql import MAX_CONNECTIONS, Database, SqlSession
+from dscheck.recording.systems.sql import MAX_CONNECTIONS, SqlSession
+from dscheck.recording.systems.sql_nodes import DatabaseServer
 from dscheck.recording.systems.urls import invalid_url_error, parse_url
 
 _PROGRAM: Final = Program(
@@ -39,7 +39,7 @@ _SELECT_BLOCKED: Final = (
 _SELECT_CURRENT_SCHEMA: Final = "SELECT pg_catalog.current_schema()"
 
 
-class Postgres(Database):
+class Postgres(DatabaseServer):
     """PostgreSQL has three distinct levels: read uncommitted behaves like read committed."""
 
     name = "postgres"
@@ -92,10 +92,10 @@ class Postgres(Database):
 
     def _create_schema(self) -> None:
         self._require_valid_url()
-        self.schema = Schema(self.schema_name, self._open, self.module.Error)
-        with self.explain_errors():
-            self.schema.create()
-            if _is_direct(connection := self.schema.connection):
+        self._reserve_schema()
+        kept = self.schema.connection if self.schema else None
+        with self.explain_errors(), nullcontext(kept) if kept else closing(self._open()) as connection:
+            if _is_direct(connection):
                 run_options = f"-c search_path={self.schema_name} -c application_name={self.schema_name}"
                 self._options = f"{connection.info.options} {run_options}".strip()
 
@@ -113,8 +113,16 @@ class Postgres(Database):
             ):
                 raise invalid_url_error(self.url, "it has more than one @")
 
-    def _open(self, **options: Any) -> Any:
-        return self.module.connect(self.url, autocommit=True, connect_timeout=5, **options)
+    def _open_node(self, url: str, **options: Any) -> Any:
+        if url != self.url:  # one of several nodes, which must be reachable as a standby too
+            options["target_session_attrs"] = "any"
+        return self.module.connect(url, autocommit=True, connect_timeout=5, **options)
+
+    def _is_replica(self, cursor: Any) -> bool:
+        return bool(cursor.execute("SHOW transaction_read_only").fetchone()[0] == "on")
+
+    def _is_read_only_error(self, error: BaseException) -> bool:
+        return getattr(error, "sqlstate", None) == "25006"
 
     def connect(self) -> Any:
         """Connect; on a user's server, unqualified names resolve in the schema of the run alone."""
