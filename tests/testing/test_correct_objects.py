@@ -239,8 +239,8 @@ class StartsThread:
         return self._threads.submit(int).result()
 
 
-HIDDEN = [threading.Lock()]
-"""A lock inside a list, where it is not patched."""
+HIDDEN = deque([threading.Lock()])
+"""A lock inside a deque, where it is not patched."""
 
 
 class Stuck:

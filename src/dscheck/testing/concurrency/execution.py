@@ -9,6 +9,7 @@ import random
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -52,6 +53,8 @@ class Subject:
     own_work: Counter[str] = field(default_factory=Counter)
     """The number of threads and tasks that the object has started and left running."""
     background_errors: dict[type, BaseException] = field(default_factory=dict)
+    has_waited: bool = False
+    """Whether a call has blocked, or let time pass, in a sequential run."""
     work: Work = field(default_factory=Work)
 
     def create_instance(self, examine: Callable[[Any], Any] = lambda instance: instance) -> Any:
@@ -130,7 +133,9 @@ class ProgramRun:
 
     def _create_instance(self) -> None:
         async def create() -> None:
-            self.instance = await resolve(self._subject.factory())
+            created = self._subject.factory()  # a future is the object itself, and is not awaited
+            is_future = isinstance(created, Future) or asyncio.isfuture(created)
+            self.instance = created if is_future else await resolve(created)
 
         try:
             if self._loop:
@@ -150,6 +155,9 @@ class ProgramRun:
     def _update_subject(self) -> None:
         subject, loop = self._subject, self._loop
         subject.work.add_run(sum(thread.steps for thread in self.scheduler.threads))
+        subject.has_waited |= self.scheduler.is_sequential and any(
+            call.completed is None or call.end_time > call.start_time for call in self.operations
+        )
         subject.was_hurried |= self.scheduler.clock.was_hurried
         subject.own_work["thread"] += self.scheduler.own_count
         if loop and (self._is_discovering or self.scheduler.is_sequential):
@@ -173,15 +181,24 @@ class ProgramRun:
     def replay(self, order: Order) -> None:
         """Make the calls of `order` one at a time, each at its original virtual time."""
         loop = self._loop
-        for number in sorted({call.client for call in order}):
-            start = partial(self._start, partial(self._replay_client, number, order))
-            loop.run_at_once(start) if loop else start()
+        self._start_replay(order)
         for position, call in enumerate(order):
             self.scheduler.pause(call.start_time, loop.list_steps if loop else lambda _: ())
-            self._turn = position
-            if loop and position in self._turn_futures:
-                loop.run_at_once(partial(self._turn_futures[position].set_result, None))
+            self._give_turn(position)
             self._wait_for(position + 1)
+
+    def _start_replay(self, order: Order) -> None:
+        """Start the clients, which make each call of `order` when it has its turn."""
+        for number in sorted({call.client for call in order}):
+            token = current_actor.set(f"client {number + 1}")
+            start = partial(self._start, partial(self._replay_client, number, order))
+            self._loop.run_at_once(start) if self._loop else start()
+            current_actor.reset(token)
+
+    def _give_turn(self, position: int) -> None:
+        self._turn = position
+        if self._loop and position in self._turn_futures:
+            self._loop.run_at_once(partial(self._turn_futures[position].set_result, None))
 
     def _start(self, body: Callable[[], Any]) -> None:
         if self._loop and self._subject.are_tasks:
@@ -199,10 +216,13 @@ class ProgramRun:
             self.scheduler.fail(error)
 
     def _wait_for(self, finished: int) -> None:
+        self._run_until(lambda: self._finished >= finished)
+
+    def _run_until(self, is_done: Callable[[], bool]) -> None:
         if self._loop:
-            self._loop.run_until(lambda: self._finished >= finished)
+            self._loop.run_until(is_done)
         else:
-            self.scheduler.main.wait(lambda: self._finished >= finished)
+            self.scheduler.main.wait(is_done)
 
     def _create_client(self, number: int) -> Client:
         current_actor.set(f"client {number + 1}")

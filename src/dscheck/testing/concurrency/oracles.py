@@ -32,6 +32,7 @@ from dscheck.testing.concurrency.operations import (
 )
 from dscheck.testing.concurrency.reporting import format_sequential_results
 from dscheck.testing.concurrency.schedules import Choices, Schedule
+from dscheck.testing.concurrency.waiting import SearchLimitError, WaitingSearch
 
 
 class NondeterminismError(DscheckError):
@@ -65,13 +66,14 @@ class SequentialOracle:
 
     def __init__(self, subject: Subject, program: Program, level: Criterion) -> None:
         self.undecided = 0
-        """The number of runs for which the search of the object's own work was cut."""
+        """The number of runs for which the search of waiting calls or of the object's own work was cut."""
         self._subject, self._program, self._level = subject, program, level
         self._replays: dict[_OrderKey, Sequence[CallRecord]] = {}
         self._variants: dict[tuple[_OrderKey, Schedule], tuple[Choices, Sequence[CallRecord]]] = {}
         """The replays of each order under schedules of the object's own work."""
         self._last_matches: dict[_OrderKey, Schedule] = {}
         self._remaining_variants = 0
+        self._waiting = WaitingSearch(subject, program, level)
 
     def __call__(self, operations: Sequence[CallRecord]) -> Violation | None:
         subject, level = self._subject, self._level
@@ -85,6 +87,13 @@ class SequentialOracle:
                 if OrderSearch(operations, level, replay).order is not None:
                     return None
             if self._remaining_variants < 0:
+                self.undecided += 1
+                return None
+        if subject.has_waited or any(call.was_cancelled or call.completed is None for call in operations):
+            try:
+                if self._waiting.explains(operations):
+                    return None
+            except SearchLimitError:
                 self.undecided += 1
                 return None
         for dead_end in search.dead_ends:

@@ -26,6 +26,8 @@ from dscheck.testing.concurrency.tasks import create_event_loop
 _Setter = Callable[[str, Any], None]
 _MAX_OBJECT_DEPTH: Final = 3
 """Locks are found up to this many attributes away from a module or class."""
+_MAX_CONTAINER_SIZE: Final = 1_024
+"""A larger list or dictionary is not searched for locks."""
 
 
 class Patcher:
@@ -120,11 +122,17 @@ def patch_primitives(namespace: dict[str, Any]) -> Iterator[Patcher]:
         yield patcher
 
 
+def _set_item(container: Any, key: Any, value: Any) -> None:
+    """Replace an item, unless the code under test has removed it."""
+    if key in (container if type(container) is dict else range(len(container))):
+        container[key] = value
+
+
 def _iter_namespaces(modules: Iterable[str]) -> Iterator[dict[str, Any]]:
     """Yield the globals of these modules, except dscheck's own, which need the real primitives."""
     for name in list(modules):
         module = sys.modules.get(name)
-        if issubclass(type(module), ModuleType) and name != "_thread" and name.partition(".")[0] != "dscheck":
+        if issubclass(type(module), ModuleType) and name.partition(".")[0] != "dscheck":
             yield object.__getattribute__(module, "__dict__")  # does not load a lazy module
 
 
@@ -159,6 +167,11 @@ def _iter_bindings(
                 with suppress(ValueError):  # an empty cell
                     pending.append((cell.cell_contents, depth))
                     yield partial(setattr, cell), [("cell_contents", cell.cell_contents)]
+        elif cls in (list, dict, tuple) and len(value) <= _MAX_CONTAINER_SIZE and depth < _MAX_OBJECT_DEPTH:
+            items = list(value.items() if cls is dict else enumerate(value))
+            inner, depth = [item for _, item in items], depth + 1
+            if cls is not tuple:  # a tuple is replaced as a whole
+                yield partial(_set_item, value), items
         elif cls in (property, staticmethod, classmethod):
             inner = [value.fget if cls is property else value.__func__]
         elif cls.__module__ != "builtins" and not issubclass(cls, ModuleType) and depth < _MAX_OBJECT_DEPTH:

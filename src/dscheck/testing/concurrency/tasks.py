@@ -50,6 +50,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         """Whether to look for new packages even if no other thread needs scheduling points."""
         self.has_own_work = False
         """Whether the object has used the loop outside of a call."""
+        self.held_tasks: list[asyncio.Task[Any]] = []
+        """The clients that a reference run has parked. They do not run, even if they are woken."""
         self._timers: list[asyncio.TimerHandle] = []
         """Sorted by time, then by creation."""
         self._yielded: set[int] = set()
@@ -129,7 +131,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         count = len(self._ready)
         action()
         if len(self._ready) > count:
-            self._run_handle(self._ready[-1])
+            self.run_handle(self._ready[-1])
 
     def run_until(self, is_done: Callable[[], bool]) -> None:
         """Run callbacks until `is_done()`. Raises Abandoned if the run ends first."""
@@ -138,12 +140,33 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
     def list_steps(self, until: float) -> list[Action]:
         """Return the steps that the loop can take without passing the virtual time `until`."""
-        steps: list[Action] = [partial(self._run_handle, handle) for handle in self._list_eligible()]
+        steps: list[Action] = [partial(self.run_handle, handle) for handle in self._list_eligible()]
         timer = self._get_next_timer()
         if timer and _get_wake_time(timer) <= until and (not steps or _is_sleep(timer)):
             steps.append(partial(self._expire, timer))
         self.has_own_work |= bool(steps)
         return [] if self._is_spinning() else steps
+
+    def list_wake_ups(self, task: asyncio.Task[Any]) -> list[asyncio.Handle]:
+        """Return the ready callbacks that resume a task."""
+        return [handle for handle in self._ready if _get_task(handle) is task]
+
+    def has_ready_handles(self) -> bool:
+        """Return whether a callback is ready, other than those of held tasks."""
+        return any(not self._is_held(handle) for handle in self._ready)
+
+    def list_timers(self) -> list[tuple[float, bool]]:
+        """Return the virtual time of each timer that may expire, and whether it is a client's timeout."""
+        return [(_get_wake_time(timer), _is_client_timeout(timer)) for timer in self._iter_timers()]
+
+    def _is_held(self, handle: asyncio.Handle) -> bool:
+        return bool(self.held_tasks) and any(_get_task(handle) is task for task in self.held_tasks)
+
+    def _iter_timers(self) -> Iterator[asyncio.TimerHandle]:
+        held = self.scheduler.held_actors
+        for timer in self._timers:
+            if not timer.cancelled() and not (_get_actor(timer) in held and _is_client_timeout(timer)):
+                yield timer
 
     def _run_once(self, is_done: Callable[[], bool] = bool) -> None:
         """Take one step, or wait for one. `run_forever` calls this too."""
@@ -154,8 +177,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         if scheduler.is_over or scheduler.clock.is_exhausted:
             raise Abandoned
         handles = self._list_eligible()
-        steps: list[Action] = [partial(self._run_handle, handle) for handle in handles]
-        actors = [handle._context.get(current_actor, "") for handle in handles]  # type: ignore[attr-defined]
+        steps: list[Action] = [partial(self.run_handle, handle) for handle in handles]
+        actors = list(map(_get_actor, handles))
         timer = self._get_next_timer()
         if not steps:
             steps = [partial(self._wait, thread, timer, is_done)]
@@ -180,6 +203,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         for handle in list(self._ready):
             if handle.cancelled():
                 self._ready.remove(handle)
+            elif self._is_held(handle):
+                continue
             elif id(handle) in self._starts:
                 eligible.append(handle)
             elif is_first:
@@ -190,13 +215,13 @@ class ScheduledLoop(asyncio.BaseEventLoop):
     def _get_next_timer(self) -> asyncio.TimerHandle | None:
         while self._timers and self._timers[0].cancelled():
             del self._timers[0]
-        return self._timers[0] if self._timers else None
+        return next(self._iter_timers(), None)
 
     def _wait(
         self, thread: ScheduledThread, timer: asyncio.TimerHandle | None, is_done: Callable[[], bool]
     ) -> None:
         def has_work() -> bool:
-            return bool(self._ready) or is_done()
+            return self.has_ready_handles() or is_done()
 
         wake_time = _get_wake_time(timer) if timer else inf
         self.scheduler.wait(thread, has_work, wake_time, is_sleep=timer is not None and _is_sleep(timer))
@@ -214,7 +239,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         else:
             self._ready.append(timer)
 
-    def _run_handle(self, handle: asyncio.Handle) -> None:
+    def run_handle(self, handle: asyncio.Handle) -> None:
+        """Run a ready callback."""
         self._ready.remove(handle)
         self._yielded.discard(id(handle))
         self._starts.discard(id(handle))
@@ -234,6 +260,21 @@ def create_event_loop(create_real: Callable[[], asyncio.AbstractEventLoop]) -> a
     """Return a new loop, which is a scheduled one if the calling thread is."""
     thread = ScheduledThread.running.get(get_ident())
     return ScheduledLoop(thread.scheduler) if thread else create_real()
+
+
+def _get_task(handle: Any) -> object:
+    """Return the task that a callback resumes, or something else if it resumes none."""
+    return getattr(handle._callback, "__self__", None)
+
+
+def _get_actor(handle: Any) -> str:
+    return str(handle._context.get(current_actor, ""))
+
+
+def _is_client_timeout(timer: Any) -> bool:
+    name = getattr(timer._callback, "__name__", "").lower()
+    is_timeout = not _is_asyncio_sleep(timer) and any(word in name for word in _TIMEOUT_WORDS)
+    return is_timeout and _get_actor(timer).startswith("client")
 
 
 def _get_wake_time(timer: asyncio.TimerHandle) -> float:

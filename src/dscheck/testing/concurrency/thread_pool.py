@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import _thread
 import ctypes
 import os
 import sys
+from _thread import allocate_lock
 from collections.abc import Callable
 from threading import Thread
 from typing import Any, Final
@@ -21,7 +21,7 @@ class PooledThread(Thread):
 
     def __init__(self) -> None:
         super().__init__(name="client", daemon=True)
-        self.gate = _thread.allocate_lock()
+        self.gate = allocate_lock()
         """Released by the scheduler to let this thread run."""
         self.gate.acquire()
         self.job: Callable[[], None]

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import _thread
 import inspect
 import queue
 import sys
+from _thread import allocate_lock
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import Context, ContextVar
@@ -68,7 +68,7 @@ class ScheduledThread:
         self.is_asleep = False
         """Whether `wake_time` ends a sleep, and not a timeout."""
         self.has_ended = False
-        self.end_lock = _thread.allocate_lock()
+        self.end_lock = allocate_lock()
         """Held until the thread has ended."""
         self.end_lock.acquire()
         self.steps = 0
@@ -79,7 +79,7 @@ class ScheduledThread:
         """False while it is traced only to log its lines."""
         self._is_importing = False
         if body is None:
-            self.ident, self.gate = get_ident(), _thread.allocate_lock()
+            self.ident, self.gate = get_ident(), allocate_lock()
             self.gate.acquire()
             return
         caller = self.running.pop(get_ident())  # starting a real thread waits for a real event
@@ -200,6 +200,8 @@ class ThreadScheduler:
         """The exceptions that ended the object's own threads."""
         self.resources: dict[object, Any] = {}
         """Substitutes for objects that outlive the run."""
+        self.held_actors: set[str] = set()
+        """The clients that a reference run has parked. They neither run nor time out."""
         self._current = self.main
         self._is_paused = False
         self._consecutive_steps = 0
@@ -336,7 +338,7 @@ class ThreadScheduler:
         runnable: list[ScheduledThread] = []
         timed: list[ScheduledThread] = []
         for thread in self.threads[first:] + self.threads[:first]:
-            if thread.has_ended:
+            if thread.has_ended or (thread.actor in self.held_actors and thread is not self.main):
                 continue
             if thread.is_ready is None or thread.is_ready():
                 runnable.append(thread)

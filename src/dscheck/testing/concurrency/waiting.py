@@ -1,0 +1,204 @@
+"""The search for a reference run in which calls wait for one another.
+
+A call that waits has two steps: it registers, and later ends or is cancelled, as in a dual data structure. In
+a reference run, a call is parked only where it cannot go on without another call. So a sleep, or a mutex that
+another running call holds, never splits it. A call that was cancelled may be parked at any `await`.
+
+Such runs also reproduce real bugs, such as a condition that is not checked again after a wait. So each split
+needs one of these reasons:
+
+* An overlapping call has a different result without the registration, such as a count of the waiters.
+* The call was woken by an event that it would have missed, had it begun just afterwards.
+
+A call that blocks forever must also block if it begins after all the others, or else its wake-up was lost.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from math import inf
+from typing import Final
+
+from dscheck.testing.concurrency.execution import Subject
+from dscheck.testing.concurrency.linearization import Criterion
+from dscheck.testing.concurrency.operations import CallRecord, Program, are_equivalent
+from dscheck.testing.concurrency.stepwise_replay import Move, Progress, Step, identify, replay_steps
+
+_MAX_REPLAYS: Final = 1_000
+"""The limit of new replays for the results of one run."""
+_MAX_STEPS_PER_CALL: Final = 6
+
+Steps = tuple[Step, ...]
+
+
+class SearchLimitError(Exception):
+    """There are too many reference runs to try them all."""
+
+
+class WaitingSearch:
+    """A backtracking search over the steps of calls. It keeps the replays of one program."""
+
+    def __init__(self, subject: Subject, program: Program, level: Criterion) -> None:
+        self._subject, self._program, self._level = subject, program, level
+        self._replays: dict[tuple[object, ...], list[Progress]] = {}
+        self._operations: Sequence[CallRecord] = ()
+        self._remaining_replays = 0
+
+    def explains(self, operations: Sequence[CallRecord]) -> bool:
+        """Return whether a reference run gives these results. Raises SearchLimitError if that is unknown."""
+        self._operations, self._remaining_replays = operations, _MAX_REPLAYS
+        return self._search((), Progress({}, frozenset()))
+
+    def _search(self, steps: Steps, progress: Progress) -> bool:
+        if self._is_complete(steps, progress) and self._is_justified(steps, progress):
+            return True
+        for step in sorted(self._list_next_steps(steps, progress), key=lambda one: _rank(steps, one)):
+            longer = (*steps, step)
+            replayed = self._replay(longer)
+            if (
+                len(replayed) == len(longer)
+                and self._matches(replayed[-1])
+                and self._search(longer, replayed[-1])
+            ):
+                return True
+        return False
+
+    def _replay(self, steps: Steps) -> list[Progress]:
+        key = tuple((step.call.replay_key, step.move) for step in steps)
+        if key not in self._replays:
+            self._remaining_replays -= 1
+            if self._remaining_replays < 0:
+                raise SearchLimitError
+            self._replays[key] = replay_steps(self._subject, self._program, steps)
+        return self._replays[key]
+
+    def _matches(self, progress: Progress, calls: Sequence[CallRecord] | None = None) -> bool:
+        """Return whether those of the calls that have ended have their original results."""
+        candidates = self._operations if calls is None else calls
+        ended = [call for call in candidates if identify(call) in progress.ended and not call.was_cancelled]
+        replayed = [progress.ended[identify(call)] for call in ended]
+        return all(call.completed is not None for call in ended) and are_equivalent(
+            [call.outcome for call in replayed], [call.outcome for call in ended]
+        )
+
+    def _list_next_steps(self, steps: Steps, progress: Progress) -> Iterator[Step]:
+        for call in self._operations:
+            if identify(call) in progress.ended:
+                continue
+            own = [steps[position] for position in _find_positions(steps, call)]
+            if not own and self._may_start(call, steps, progress):
+                times = {time for one in self._operations for time in (one.start_time, one.end_time)}
+                for time in sorted(times):
+                    if call.start_time <= time <= max(call.start_time, call.end_time):
+                        yield Step(replace(call, start_time=time), Move.RUN)
+                if call.was_cancelled:
+                    yield Step(call, Move.SUSPEND)
+            elif own and len(own) < _MAX_STEPS_PER_CALL:
+                moves = _list_moves(call, [step.move for step in own], identify(call) in progress.woken)
+                yield from (Step(own[0].call, move) for move in moves)
+
+    def _may_start(self, call: CallRecord, steps: Steps, progress: Progress) -> bool:
+        for other in self._operations:
+            is_started = bool(_find_positions(steps, other))
+            if (
+                other is call
+                or (identify(other) in progress.ended)
+                or (other.was_cancelled and not is_started)
+            ):
+                continue
+            if (is_started and other.client == call.client) or self._precedes(other, call):
+                return False
+        return True
+
+    def _precedes(self, first: CallRecord, second: CallRecord) -> bool:
+        """Like `must_precede`, but a cancelled call that is parked ends when it really did."""
+        return self._level.must_precede(
+            replace(first, was_cancelled=False) if first.was_cancelled else first, second
+        )
+
+    def _is_complete(self, steps: Steps, progress: Progress) -> bool:
+        return all(
+            (identify(call) in progress.ended or call.completed is None)
+            if _find_positions(steps, call)
+            else call.was_cancelled
+            for call in self._operations
+        )
+
+    def _is_justified(self, steps: Steps, progress: Progress) -> bool:
+        for call in self._operations:
+            positions = _find_positions(steps, call)
+            if call.completed is None:
+                if not self._blocks_forever(steps, progress, call):
+                    return False
+            elif positions and positions[-1] - positions[0] >= len(positions):
+                if not self._is_noticed(steps, call) and not self._is_woken_by_event(steps, call):
+                    return False
+            elif any(steps[position].move is Move.CANCEL for position in positions):
+                return False  # what a cancellation leaves behind is not a reference
+        return True
+
+    def _blocks_forever(self, steps: Steps, progress: Progress, call: CallRecord) -> bool:
+        """Return whether a parked call cannot end, and could not if it began after all the others."""
+        last = Step(call, Move.EXPIRE)
+        if len(self._replay((*steps, last))) > len(steps):
+            return False
+        moved = (*_remove(steps, call), last)
+        replayed = self._replay(moved)
+        return len(replayed) < len(moved) or not progress.ended.keys() <= replayed[-1].ended.keys()
+
+    def _is_noticed(self, steps: Steps, call: CallRecord) -> bool:
+        """Return whether another call, which ended while this one was parked, depends on its registration."""
+        positions, original = _find_positions(steps, call), self._replay(steps)
+        witnesses = [
+            other
+            for other in self._operations
+            if identify(other) in original[positions[-1] - 1].ended
+            and identify(other) not in original[positions[0]].ended
+            and not other.was_cancelled
+        ]
+        if not witnesses or any(self._precedes(call, other) for other in witnesses):
+            return False
+        without = _remove(steps[: positions[-1]], call)
+        replayed = self._replay(without)
+        return (
+            len(replayed) < len(without)
+            or any(identify(other) not in replayed[-1].ended for other in witnesses)
+            or not self._matches(replayed[-1], witnesses)
+        )
+
+    def _is_woken_by_event(self, steps: Steps, call: CallRecord) -> bool:
+        """Return whether the call would wait if it began just after the step that woke it."""
+        positions, original = _find_positions(steps, call), self._replay(steps)
+        waits = range(positions[-2], positions[-1])
+        waker = next((position for position in waits if identify(call) in original[position].woken), None)
+        if waker is None or call.was_cancelled:
+            return False
+        late = (*_remove(steps[: waker + 1], call), Step(call, Move.RUN))
+        replayed = self._replay(late)
+        return len(replayed) < len(late) or identify(call) not in replayed[-1].ended
+
+
+def _list_moves(call: CallRecord, earlier: Sequence[Move], is_woken: bool) -> list[Move]:
+    """Return the ways in which a parked call may go on."""
+    if not call.was_cancelled:
+        return [Move.RUN] if is_woken else [] if call.completed is None else [Move.EXPIRE]
+    if Move.CANCEL in earlier:
+        return [Move.RUN] if is_woken else []
+    return [Move.CANCEL, Move.SUSPEND] if is_woken else [Move.CANCEL]
+
+
+def _rank(steps: Steps, step: Step) -> float:
+    """Return the time of the event that a step stands for, so that the original order is tried first."""
+    if not _find_positions(steps, step.call):
+        return step.call.invoked
+    return inf if step.call.completed is None else step.call.completed
+
+
+def _find_positions(steps: Steps, call: CallRecord) -> list[int]:
+    wanted = identify(call)
+    return [position for position, step in enumerate(steps) if identify(step.call) == wanted]
+
+
+def _remove(steps: Steps, call: CallRecord) -> Steps:
+    return tuple(step for step in steps if identify(step.call) != identify(call))

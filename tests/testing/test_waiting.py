@@ -1,0 +1,154 @@
+"""Correct code that waits raises no false alarm, and bugs around a wait are still found."""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import queue
+import threading
+import time
+from concurrent.futures import Future
+
+import pytest
+
+from testing.checks import assert_fails, assert_passes
+
+pytestmark = pytest.mark.slow
+
+
+class Gate:
+    """`announce` wakes the callers that are waiting at that moment."""
+
+    def __init__(self):
+        self._changed, self._round = threading.Condition(), 0
+
+    def wait(self) -> bool:
+        with self._changed:
+            seen = self._round
+            return self._changed.wait_for(lambda: self._round > seen, timeout=5)
+
+    def announce(self) -> None:
+        with self._changed:
+            self._round += 1
+            self._changed.notify_all()
+
+
+STRIPES = {"locks": [threading.Lock()]}
+
+
+class Striped:
+    def __init__(self):
+        self._lock, self._values = _thread.allocate_lock(), [0, 0]
+
+    def first(self) -> int:
+        with self._lock:
+            self._values[0] += 1
+            return self._values[0]
+
+    def second(self) -> int:
+        with STRIPES["locks"][0]:
+            self._values[1] += 1
+            return self._values[1]
+
+
+CORRECT = {
+    "gate": (Gate, {"first": [[("wait",)], [("wait",)], [("announce",)]]}),
+    "locks in containers and from _thread": (Striped, {}),
+    "barrier": (lambda: threading.Barrier(2), {"methods": ["wait", "reset", "abort"]}),
+    "event": (threading.Event, {"exclude": ["isSet"]}),
+    "queue": (lambda: queue.Queue(1), {"methods": ["put", "get", "join", "task_done"]}),
+    "future": (Future, {"methods": ["cancel", "done", "set_result", "result"]}),
+    "asyncio barrier": (lambda: asyncio.Barrier(2), {"methods": ["wait", "n_waiting", "abort"]}),
+    "asyncio semaphore": (
+        lambda: asyncio.Semaphore(1),
+        {"cancel": True, "first": [[("acquire",), ("locked",)], [("__enter__",), ("locked",)]]},
+    ),
+    "asyncio lock": (asyncio.Lock, {"cancel": True}),
+}
+
+
+@pytest.mark.parametrize("name", CORRECT)
+def test_correct_waiting_passes(name):
+    create, options = CORRECT[name]
+    assert_passes(create, 6, schedules=30, **options)
+
+
+class NoRecheck:
+    """Two waiters pass for one permit."""
+
+    def __init__(self):
+        self._changed, self._permits = threading.Condition(), 0
+
+    def take(self) -> bool:
+        with self._changed:
+            if not self._permits:
+                self._changed.wait()
+            self._permits -= 1
+            return True
+
+    def give(self) -> None:
+        with self._changed:
+            self._permits += 1
+            self._changed.notify_all()
+
+
+class NoNotify(NoRecheck):
+    def give(self) -> None:
+        with self._changed:
+            self._permits += 1
+
+
+class NarrowedLock:
+    def __init__(self):
+        self._lock, self._count = threading.Lock(), 0
+
+    def next(self) -> int:
+        with self._lock:
+            count = self._count
+        self._pause()
+        with self._lock:
+            self._count = count + 1
+        return count
+
+    def _pause(self):
+        time.sleep(1)
+
+
+class PausesOnEvent(NarrowedLock):
+    def _pause(self):
+        threading.Event().wait(1)
+
+
+class LeakyHandover:
+    """A waiter that is cancelled after it got the slot never gives it back."""
+
+    def __init__(self):
+        self._is_free, self._waiters = True, []
+
+    async def work(self) -> bool:
+        if not self._is_free:
+            self._waiters.append(turn := asyncio.get_running_loop().create_future())
+            await turn
+        self._is_free = False
+        try:
+            await asyncio.sleep(0)
+        finally:
+            self._waiters = [one for one in self._waiters if not one.done()]
+            self._is_free = not self._waiters
+            if self._waiters:
+                self._waiters[0].set_result(None)
+        return True
+
+
+FAULTY = {
+    NoRecheck: {"first": [[("take",)], [("take",)], [("give",)]]},
+    NoNotify: {"first": [[("take",)], [("give",)]]},
+    NarrowedLock: {},
+    PausesOnEvent: {},
+    LeakyHandover: {"cancel": True, "first": [[("work",)], [("work",), ("work",)]]},
+}
+
+
+@pytest.mark.parametrize("cls", FAULTY)
+def test_bug_around_a_wait_is_found(cls):
+    assert "is not linearizable" in assert_fails(cls, **FAULTY[cls])
