@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Self
@@ -25,14 +26,16 @@ class Reply:
 class CommandLine:
     """The dscheck that `python` has installed; by default, the one of this interpreter."""
 
-    def __init__(self, python: str | None = None) -> None:
-        self.python = python or sys.executable
-        environment = dict(os.environ)
+    def __init__(
+        self, python: str | None = None, script: Path = _CHILD, variables: Mapping[str, str] | None = None
+    ) -> None:
+        self.python, self._given_python = python or sys.executable, python
+        environment = {**os.environ, **(variables or {})}
         if python:
             environment.pop("PYTHONPATH", None)
         try:
             self._child = subprocess.Popen(
-                [self.python, "-P", _CHILD],
+                [self.python, "-P", script],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 env=environment,
@@ -40,6 +43,10 @@ class CommandLine:
             )
         except OSError as error:
             raise BenchmarkError(f"cannot start {self.python}: {error.strerror}") from None
+
+    def start_script(self, script: Path, variables: Mapping[str, str]) -> CommandLine:
+        """Return another process with the same dscheck, in which `script` replies as child.py does."""
+        return CommandLine(self._given_python, script, variables)
 
     def __enter__(self) -> Self:
         return self

@@ -1,0 +1,1 @@
+"""The section on `@linearizable`: correct classes, and twins in which one lock is removed or narrowed."""
