@@ -291,7 +291,7 @@ class UsesRandomness:
 
 
 class SharesClassState:
-    seen: list[int] = []  # noqa: RUF012 - this is the bug
+    seen: list[int] = [0]  # noqa: RUF012 - this is the bug
 
     def see(self, item: int) -> int:
         self.seen.append(item)

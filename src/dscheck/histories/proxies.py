@@ -7,7 +7,7 @@ import json
 from asyncio import CancelledError, QueueFull, isfuture
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from functools import wraps
 from queue import Full
@@ -47,6 +47,7 @@ class RecordingProxy:
 
     It is not an instance of the target's class, and supports only the operators defined here. Reading,
     assigning and deleting `proxy[key]` are recorded as get, put and delete, and `in` as MEMBERSHIP.
+    On a lock, `with` and `async with` are recorded as acquire and release.
     """
 
     def __init__(self, target: Any, settings: WatchSettings) -> None:
@@ -86,6 +87,33 @@ class RecordingProxy:
             is_member = item in self._target
             call.set_result(is_member)
             return is_member
+
+    def __enter__(self) -> Any:
+        if not hasattr(type(self._target), "__enter__"):
+            raise TypeError(f"{type(self._target).__name__} does not support `with`")
+        with self._record_for_lock("acquire"):
+            result = self._target.__enter__()
+        return self if result is self._target else result
+
+    def __exit__(self, *error: object) -> Any:
+        with self._record_for_lock("release"):
+            return self._target.__exit__(*error)
+
+    async def __aenter__(self) -> Any:
+        if not hasattr(type(self._target), "__aenter__"):
+            raise TypeError(f"{type(self._target).__name__} does not support `async with`")
+        with self._record_for_lock("acquire"):
+            result = await self._target.__aenter__()
+        return self if result is self._target else result
+
+    async def __aexit__(self, *error: object) -> Any:
+        with self._record_for_lock("release"):
+            return await self._target.__aexit__(*error)
+
+    def _record_for_lock(self, function: str) -> AbstractContextManager[Any]:
+        """Return a context that records a call if the target is a lock."""
+        is_lock = hasattr(self._target, "acquire") and hasattr(self._target, "release")
+        return self._call(function) if is_lock else nullcontext()
 
     def __iter__(self) -> Any:
         return iter(self._target)

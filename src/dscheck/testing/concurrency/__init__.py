@@ -4,6 +4,9 @@ decorators          the public API
 trials              the test driver: plans the phases, generates programs, keeps the time budget
 members             the methods, properties and context managers that clients can use
 object_graph        the classes that the object is made of
+module_state        undoes first uses of module and class variables between runs
+result_contents     the data of results that have no `__eq__`
+final_state         lost updates of public numbers
 programs            Hypothesis strategies for the calls that clients make
 schedules           preemption-bounded search of interleavings
 program_check       explores the schedules of one program, and confirms a violation

@@ -20,17 +20,22 @@ from dscheck.testing.concurrency.members import supports_with
 from dscheck.testing.concurrency.operations import (
     ENTER,
     EXIT,
+    IN_PLACE_OPERATORS,
+    ITERATE,
     LAST,
+    SETTER,
     MethodCall,
     Opaque,
     split_call,
     take_snapshot,
 )
+from dscheck.testing.concurrency.result_contents import add_contents, format_contents
 from dscheck.testing.concurrency.tasks import ScheduledLoop
 from dscheck.testing.concurrency.threads import ScheduledThread, run_traced
 
 _MAX_GENERATOR_ITEMS: Final = 1000
 """A generator that a method returns is consumed up to this length."""
+_MAX_ITERATIONS: Final = 20
 
 _current_member: Final[ContextVar[str]] = ContextVar("current_member", default="")
 
@@ -98,12 +103,23 @@ class Client:
             await self.call(index, (EXIT,), exits_at_once=False)
         if result is not None or self._last is LAST:
             self._last = result
-        snapshot, text = run_traced(None, lambda: (take_snapshot(result), _describe(result)))
+        snapshot, text = run_traced(None, self._observe, result)
         if manager is None:
             return CallOutcome(result, snapshot, f"returned {text}")
         return CallOutcome(
             result, (Opaque(manager), snapshot), "entered" + f" as {text}" * (result is not None)
         )
+
+    def _observe(self, result: Any) -> tuple[Any, str]:
+        """Return the snapshot and the text of a result. An error in reading it is not the call's."""
+        try:
+            snapshot, text = add_contents(take_snapshot(result), self._instance), _describe(result)
+            if isinstance(snapshot, Opaque) and snapshot.contents and text.endswith(">"):
+                text = f"{text[:-1]}{format_contents(result)}>"
+            return snapshot, text
+        except Exception as error:
+            text = f"a {type(result).__name__} (reading it raised {error!r})"
+            return ("unreadable", type(error).__qualname__), text
 
     async def _dispatch(self, name: str, start: Callable[[], Any]) -> Any:
         """Run a coroutine in this task, in this thread with scheduling points, or in the event loop."""
@@ -131,6 +147,11 @@ class Client:
         name, arguments, keywords = split_call(call)
         if self._last is LAST and any(value is LAST for value in (*arguments, *keywords.values())):
             return LAST, None  # the client has no result to pass yet
+        if name == ITERATE:
+            return self._iterate(), None
+        if name.endswith(SETTER):
+            setattr(self._instance, name.removesuffix(SETTER), *map(self._prepare, arguments))
+            return None, None
         result = self._instance
         if name != ENTER:
             result = attrgetter(name)(result) if name != "__call__" else result
@@ -140,6 +161,8 @@ class Client:
                     result = result(*map(self._prepare, arguments), **named)
                 except StopIteration as stop:  # it cannot pass through a coroutine
                     return type(stop), None
+            if name in IN_PLACE_OPERATORS and result is self._instance:
+                return None, None  # reading the object would be a later, separate access
             result = await resolve(result)
             if not self._should_enter(result):
                 return result, None
@@ -151,6 +174,12 @@ class Client:
             result, leave = manager.__enter__(), manager.__exit__
         self._exits[index] = name, partial(leave, None, None, None)
         return result, manager
+
+    def _iterate(self) -> Any:
+        """Iterate as a `for` loop does, in which other threads may run between the items."""
+        for _ in islice(self._instance, _MAX_ITERATIONS):
+            if self._loop_members is not None and not _is_in_loop():
+                self.thread.scheduler.step(self.thread)
 
     def _prepare(self, argument: Any) -> Any:
         """Return the value to pass. A container is copied, because the object may keep and change it."""

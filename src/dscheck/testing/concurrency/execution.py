@@ -19,6 +19,7 @@ from typing import Any
 from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.clients import Client, resolve
+from dscheck.testing.concurrency.final_state import read_counts
 from dscheck.testing.concurrency.operations import EXIT, LAST, CallRecord, MethodCall, Program, split_call
 from dscheck.testing.concurrency.patched_clocks import random_seeds
 from dscheck.testing.concurrency.schedules import Choices
@@ -57,8 +58,16 @@ class Subject:
     """Whether a call has blocked, or let time pass, in a sequential run."""
     work: Work = field(default_factory=Work)
 
+    final_counts: dict[str, float] = field(default_factory=dict)
+    """The public numbers of the object after the last concurrent run."""
+    ignored_attributes: Sequence[str] | None = None
+    """The attributes whose final values are not compared, or None if none is compared."""
+
     def create_instance(self, examine: Callable[[Any], Any] = lambda instance: instance) -> Any:
         """Create an instance, and return the result of `examine` for it, which runs under the scheduler."""
+        return self.scope.module_state.run_checked(partial(self._create_instance, examine), lambda *_: True)
+
+    def _create_instance(self, examine: Callable[[Any], Any]) -> Any:
         run = ProgramRun(self, [], is_discovering=True)
         with run.activate():
             return examine(run.instance)
@@ -78,6 +87,7 @@ class Subject:
             run.scheduler.choices, run.scheduler.lines = choices, lines
             choices.start(run.instance, run.operations)
             run.run_clients()
+            self.final_counts = read_counts(run.instance)
             choices.finish()
         return run.operations
 
@@ -124,6 +134,7 @@ class ProgramRun:
             if gc.isenabled():  # finalizers would run at scheduling points that differ between runs
                 stack.callback(gc.enable)
                 gc.disable()
+            stack.enter_context(self._subject.scope.module_state.isolate())
             stack.enter_context(self.scheduler.activate())
             if self._loop:
                 stack.enter_context(self._loop.activate())

@@ -4,21 +4,28 @@ from __future__ import annotations
 
 import dis
 import inspect
+import re
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial, partialmethod, singledispatchmethod
 from itertools import pairwise
+from types import MethodType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.object_graph import get_attributes
-from dscheck.testing.concurrency.operations import ENTER
+from dscheck.testing.concurrency.operations import ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
 
 _OPERATORS: Final = (
     *("__getitem__", "__setitem__", "__delitem__", "__contains__", "__len__"),
     *("__call__", "__next__", "__int__", "__float__"),
 )
+_DISCLAIMER: Final = re.compile(r"not thread.?safe|unsafe|caller must|must hold|not synchroni", re.IGNORECASE)
+_CONSUMING_NAMES: Final = frozenset(
+    {"get", "get_nowait", "pop", "popleft", "popitem", "take", "wait", "recv"}
+)
+"""An `__iter__` that uses one of these may remove items or wait, and is then not one operation."""
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
 
 
@@ -29,6 +36,8 @@ class Member(NamedTuple):
     """The bound method, or None if the member takes no arguments and is not called."""
     is_async: bool = False
     """Whether its definition shows that it needs an event loop."""
+    is_implicit: bool = False
+    """Whether it is an iteration, in-place operator or setter that `methods` does not name."""
 
 
 def find_members(
@@ -46,6 +55,8 @@ def find_members(
         DscheckError: If there is nothing to call, or the object lacks one of the names.
     """
     public = dict(_iter_public_members(instance))
+    implicit = dict(_iter_implicit_members(instance))
+    public |= {name: one for name, one in implicit.items() if public and name not in methods}
     title = type(instance).__name__
     for name in (*methods, *exclude):
         if name not in public and not has_member(instance, name):
@@ -95,6 +106,44 @@ def _iter_public_members(instance: Any, *, with_views: bool = True) -> Iterator[
         yield from ((name, Member(None)) for name, value in attributes.items() if not callable(value))
 
 
+def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
+    """Yield the iteration, in-place operators and setters that the object's class itself offers."""
+    cls = type(instance)
+    for name, definition in vars(cls).items():
+        is_setter = isinstance(definition, property) and name[0] != "_"
+        function = definition.fset if is_setter else definition
+        if not inspect.isfunction(function) or _DISCLAIMER.search(function.__doc__ or ""):
+            continue
+        if not any(one.opname in _RETURNS for one in dis.get_instructions(function)):
+            continue  # it only raises
+        member = Member(MethodType(function, instance), is_implicit=True)
+        if is_setter:
+            yield name + SETTER, member
+        elif name in IN_PLACE_OPERATORS:
+            yield name, member
+        elif name == "__iter__" and not hasattr(cls, "__next__") and _only_reads(function):
+            yield ITERATE, member
+
+
+def _only_reads(iterate: Any) -> bool:
+    """Return whether an `__iter__` shows no sign of removing items, waiting or raising on purpose."""
+    code = getattr(inspect.unwrap(iterate), "__code__", iterate.__code__)
+    return _CONSUMING_NAMES.isdisjoint(code.co_names) and not has_assertions(Member(iterate))
+
+
+def list_unused_members(instance: Any) -> list[str]:
+    """Return the iteration, in-place operators and setters in Python that are not used by default."""
+    cls = type(instance)
+    operators = IN_PLACE_OPERATORS if hasattr(cls, "__next__") else ("__iter__", *IN_PLACE_OPERATORS)
+    names = [name for name in operators if inspect.isfunction(getattr(cls, name, None))]
+    for name in dir(cls):
+        definition = inspect.getattr_static(cls, name, None)
+        if isinstance(definition, property) and definition.fset and name[0] != "_":
+            names.append(name + SETTER)
+    used = {"__iter__" if name == ITERATE else name for name, _ in _iter_implicit_members(instance)}
+    return [name for name in names if name not in used]
+
+
 def _find_view(instance: Any, name: str) -> dict[str, Member]:
     """Return the members of a property's value if that is only another interface of the object."""
     views = [
@@ -109,6 +158,13 @@ def _find_view(instance: Any, name: str) -> dict[str, Member]:
 
 
 def _describe(instance: Any, name: str) -> Member:
+    if name == ITERATE:
+        return Member(None)
+    if name.endswith(SETTER):
+        setter = getattr(getattr(type(instance), name.removesuffix(SETTER), None), "fset", None)
+        if setter is None:
+            raise DscheckError(f"{type(instance).__name__} has no {name}: name a property that has a setter")
+        return Member(MethodType(setter, instance))
     *path, name = name.split(".")
     for part in path:
         instance = getattr(instance, part)

@@ -37,7 +37,7 @@ class Composition:
 
 def analyze(instance: object) -> Composition:
     """Summarize an object and everything that it refers to."""
-    classes = {type(part) for part in _iter_parts(instance)}
+    classes = {type(part) for part in iter_parts(instance)}
     bases = {str(base.__module__) for base in type(instance).__mro__}
     modules = {str(base.__module__) for cls in classes for base in cls.__mro__}
     traced = bases | {name for name in modules if name.partition(".")[0] not in _ATOMIC_PACKAGES}
@@ -65,7 +65,7 @@ def get_attributes(value: object) -> dict[str, Any]:
     return attributes
 
 
-def _iter_parts(instance: object) -> Iterator[object]:
+def iter_parts(instance: object) -> Iterator[object]:
     """Yield the object and those that it refers to, nearest first."""
     pending, seen = deque([instance]), {id(instance)}
     while pending:

@@ -39,6 +39,11 @@ ENTER: Final = "__enter__"
 """The call that enters the object itself as a context manager, whether that is asynchronous or not."""
 EXIT: Final = "__exit__"
 """The call that leaves the context manager which the client's previous call has entered."""
+ITERATE: Final = "__iter__.run"
+"""The call that iterates over the object without comparing the items, which may be weakly consistent."""
+IN_PLACE_OPERATORS: Final = ("__iadd__", "__isub__", "__imul__", "__ior__", "__iand__", "__ixor__")
+SETTER: Final = ".setter"
+"""The suffix of a call that assigns to a property, as in `("start.setter", 1)`."""
 
 
 def split_call(call: MethodCall) -> tuple[str, list[Any], dict[str, Any]]:
@@ -120,6 +125,10 @@ def format_call(call: MethodCall) -> str:
             return f"{item} in obj"
         case "__len__", []:
             return "len(obj)"
+        case "__iter__.run", []:
+            return "for _ in obj"
+        case _, [value] if name.endswith(SETTER):
+            return f"obj.{name.removesuffix(SETTER)} = {value}"
         case _:
             return f"{name}({', '.join(texts)})"
 
@@ -129,6 +138,8 @@ class Opaque:
     """The snapshot of an object that is compared by identity, such as a connection or a lock."""
 
     value: object
+    contents: Any = None
+    """A snapshot of its public data, if only the caller has it. See `result_contents`."""
 
 
 def take_snapshot(value: Any) -> Any:
@@ -180,11 +191,15 @@ def _unify(pairs: Sequence[tuple[Any, Any]], bijection: Mapping[tuple[str, int],
         match pending.pop():
             case left, right if left == right:
                 pass
-            case Opaque(left), Opaque(right) if _name_class(left) == _name_class(right):
+            case Opaque(left, first_contents), Opaque(right, second_contents) if _name_class(
+                left
+            ) == _name_class(right):
                 image = bijection.setdefault(("left", id(left)), id(right))
                 preimage = bijection.setdefault(("right", id(right)), id(left))
                 if (image, preimage) != (id(right), id(left)):
                     return False
+                if first_contents is not None and second_contents is not None:
+                    pending.append((first_contents, second_contents))
             case tuple(left), tuple(right) if len(left) == len(right):
                 pending += zip(left, right, strict=True)
             case frozenset(left), frozenset(right) if len(left) == len(right):

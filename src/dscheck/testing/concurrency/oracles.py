@@ -25,6 +25,7 @@ from dscheck.testing.concurrency.linearization import Criterion, OrderSearch, re
 from dscheck.testing.concurrency.operations import (
     ENTER,
     EXIT,
+    SETTER,
     CallRecord,
     Program,
     are_equivalent,
@@ -248,7 +249,9 @@ def _to_history_record(
     """
     name, arguments, keywords = split_call(operation.call)
     argument, key, details = None, None, WatchedCall()
-    if arguments or keywords:
+    if name.endswith(SETTER):
+        argument = arguments[0]
+    elif arguments or keywords:
         argument, key, _, details = Parameters(attrgetter(name)(instance), name).split(arguments, keywords)
     client = f"client {operation.client + 1}"
     record = {
@@ -269,6 +272,6 @@ def _to_storable(value: Any) -> Any:
     """Return the value, or its repr if a history cannot store it."""
     try:
         snapshot_json(value)
-    except (TypeError, ValueError, RecursionError):
+    except Exception:  # reading it may run any code
         return repr(value)
     return value

@@ -10,8 +10,9 @@ from typing import Final
 
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency.execution import Subject
+from dscheck.testing.concurrency.final_state import add_final_read, find_lost_updates, is_statistic
 from dscheck.testing.concurrency.linearization import Criterion
-from dscheck.testing.concurrency.operations import CallRecord, Program
+from dscheck.testing.concurrency.operations import CallRecord, Program, are_equivalent
 from dscheck.testing.concurrency.oracles import (
     Oracle,
     SequentialOracle,
@@ -74,6 +75,8 @@ class ProgramChecker:
         create_specification_oracle: Callable[[], Oracle] | None,
     ) -> None:
         self.statistics = CallStatistics()
+        self.inexact_statistics: set[str] = set()
+        """The attributes in which an update was lost, but which are named like statistics."""
         self.advice = ""
         """A remark for the reports of failures."""
         self._name, self._subject, self._level = name, subject, level
@@ -92,6 +95,7 @@ class ProgramChecker:
         self._warm_up(program)
         oracle = self._create_oracle(program)
         run = partial(self._run_schedule, program)
+        final_states: list[dict[str, float]] = []
         name_count = None
         while name_count != (name_count := len(written)):  # restart whenever new scheduling points are found
             for choices, operations in explore_schedules(
@@ -102,17 +106,47 @@ class ProgramChecker:
                 self.statistics.add(operations)
                 if violation := oracle(operations):
                     self._confirm(program, choices.schedule, operations, violation)
+                elif (counts := subject.final_counts) not in final_states:
+                    final_states.append(counts)
+                    if len(final_states) > 1:
+                        self._check_final_state(program, choices.schedule, oracle)
                 if budget.is_spent:
                     name_count = len(written)
                     break
         self.statistics.undecided += getattr(oracle, "undecided", 0)
+
+    def _check_final_state(self, program: Program, schedule: Schedule, oracle: Oracle) -> None:
+        """Raise ProgramFailed if a schedule loses an update of a public number."""
+        subject = self._subject
+        if subject.ignored_attributes is None or subject.own_work.total():
+            return
+        lines: list[ExecutedLine] = []
+        operations = subject.run_concurrently(program, Choices(schedule), lines)
+        counts = subject.final_counts
+        if subject.was_hurried or any(one.completed is None or one.was_cancelled for one in operations):
+            return
+        for name in sorted(
+            find_lost_updates(lines).intersection(counts).difference(subject.ignored_attributes)
+        ):
+            extended = add_final_read(program, operations, name, counts[name])
+            if is_statistic(name):
+                self.inexact_statistics.add(name)
+            elif violation := oracle(extended):
+                interleaving = format_interleaving(lines)
+                report = format_report(
+                    self._name, self._level, program, extended, interleaving, violation.explanation
+                )
+                raise ProgramFailed(report, violation, interleaving)
 
     def _warm_up(self, program: Program) -> None:
         """Find the packages and the patience that a program needs, and check that it is repeatable."""
         subject, packages = self._subject, self._subject.scope.packages
         package_count = None
         while package_count != (package_count := len(packages)):
-            operations = subject.run_concurrently(program, Choices(), is_discovering=True)
+            operations = subject.scope.module_state.run_checked(
+                lambda: subject.run_concurrently(program, Choices(), is_discovering=True),
+                lambda *runs: are_equivalent(*([call.outcome for call in run] for run in runs)),
+            )
         if not self._create_specification_oracle:
             require_deterministic(operations, subject.run_concurrently(program, Choices()))
         blocked = _list_blocked(operations)

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import ast
 import linecache
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import chain, groupby
 from pathlib import Path
 from typing import Final, TypeVar
 
+from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.linearization import Criterion
-from dscheck.testing.concurrency.operations import CallRecord, Program
+from dscheck.testing.concurrency.operations import CallRecord, Keywords, Program
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 
 _T = TypeVar("_T")
@@ -49,9 +52,22 @@ def format_report(
             "",
             "To run this program first every time, add this decorator to the test:",
         ],
-        [f"    @example({', '.join(str(list(calls)) for calls in program)})"],
+        [f"    @example({', '.join(_format_argument(list(calls)) for calls in program)})"],
     ]
     return "\n".join(chain.from_iterable(parts))
+
+
+def _format_argument(value: object) -> str:
+    """Return Python code for a value. What has none becomes `...`, for the user to fill in."""
+    if isinstance(value, Keywords):
+        return f"Keywords({', '.join(f'{name}={_format_argument(item)}' for name, item in value.items())})"
+    with suppress(SyntaxError, ValueError):
+        ast.parse(text := repr(value), mode="eval")
+        return text
+    if isinstance(value, list | tuple):
+        items = ", ".join(map(_format_argument, value))
+        return f"[{items}]" if isinstance(value, list) else f"({items}{',' if len(value) == 1 else ''})"
+    return "..."
 
 
 def format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> list[str]:
@@ -72,11 +88,19 @@ def _format_clients(operations: Sequence[CallRecord]) -> Iterator[str]:
     for client, calls in groupby(in_order, key=lambda call: call.client):
         for number, operation in enumerate(calls):
             yield f"    {f'client {client + 1}' if number == 0 else '':10}{_format_operation(operation)}"
+            if operation.error is not None and (frame := last_user_frame(operation.error)):
+                yield f"    {'':14}at {_shorten_path(frame.filename)}:{frame.lineno}, in {frame.name}"
 
 
 def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
     """Return the executed source lines, grouped by context switch."""
-    slices = [list(group) for _, group in groupby(lines, key=lambda line: line.actor)]
+    conflicts = _find_conflicts(lines)
+    shown = (
+        line._replace(accesses=tuple(dict.fromkeys(one for one in line.accesses if one[0] in conflicts)))
+        for line in lines
+        if linecache.getline(line.file, line.number) or not line.file.startswith("<")
+    )
+    slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
     rows: list[tuple[str, str, str]] = []
     last_lines: dict[str, ExecutedLine] = {}
     for time_slice in _abridge(slices, _MAX_SLICES):
@@ -95,6 +119,8 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
                 if line.is_cancellation
                 else "  (resumed)" * (is_resumed and not position)
             )
+            if line.accesses:
+                note += f"  ({', '.join(_format_access(*one) for one in line.accesses)})"
             source = linecache.getline(line.file, line.number).strip()
             rows.append(
                 ("" if position else actor, f"{_shorten_path(line.file)}:{line.number}", source + note)
@@ -105,10 +131,24 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
     )
 
 
+def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:
+    """Return the names that one actor writes, and another reads or writes."""
+    actors: dict[str, set[str]] = {}
+    for line in lines:
+        for name, _ in line.accesses:
+            actors.setdefault(name, set()).add(line.actor)
+    return {name for line in lines for name, is_write in line.accesses if is_write and len(actors[name]) > 1}
+
+
+def _format_access(name: str, is_write: bool) -> str:
+    return f"{'writes' if is_write else 'reads'} {name}"
+
+
 def _abridge_lines(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine | int]:
-    """Abridge the lines of a time slice, but keep every cancellation."""
-    for _, group in groupby(lines, key=lambda line: line.is_cancellation):
-        yield from _abridge(list(group), _MAX_LINES_PER_SLICE)
+    """Abridge the lines of a time slice, but keep every cancellation and conflicting access."""
+    for is_kept, group in groupby(lines, key=lambda line: line.is_cancellation or bool(line.accesses)):
+        part = list(group)
+        yield from part if is_kept else _abridge(part, _MAX_LINES_PER_SLICE)
 
 
 def _abridge(items: Sequence[_T], limit: int) -> list[_T | int]:

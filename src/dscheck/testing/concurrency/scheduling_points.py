@@ -9,6 +9,7 @@ from types import CodeType, FrameType
 from typing import Final, NamedTuple
 
 from dscheck.common.user_frames import library_folders
+from dscheck.testing.concurrency.module_state import ModuleState
 
 TEST_TOOLS: Final = frozenset({"dscheck", "hypothesis", "pytest", "_pytest", "pluggy", "coverage"})
 """The packages that are never traced."""
@@ -79,6 +80,7 @@ class TraceScope:
         A new name shifts the choice indexes, so the search must restart. Since Python 3.12 this also has the
         location of each called function, because a function's first call may lack opcode events.
         """
+        self.module_state = ModuleState()
         self._prepare = prepare
         self._included: set[str] = set()
         self._cache: dict[int, tuple[SchedulingPoints | None, CodeType]] = {}
@@ -96,6 +98,9 @@ class TraceScope:
         if (entry := self._cache.get(id(code))) is None:
             is_traced = self._admit(str(frame.f_globals.get("__name__")), code.co_filename)
             entry = self._cache[id(code)] = (SchedulingPoints(code) if is_traced else None, code)
+            package = str(frame.f_globals.get("__name__")).partition(".")[0]
+            if entry[0] and package not in sys.stdlib_module_names:
+                self.module_state.watch(frame, set(entry[0].writes.values()))
         return entry[0]
 
     def discover(self, frame: FrameType, *_: object) -> None:
@@ -126,3 +131,9 @@ class ExecutedLine(NamedTuple):
     number: int
     is_cancellation: bool = False
     """Whether the actor was cancelled while it waited in this line."""
+    accesses: tuple[tuple[str, bool], ...] = ()
+    """Each attribute or non-local variable that the line accessed, and whether it wrote it."""
+
+    def add_access(self, name: str, *, is_write: bool) -> ExecutedLine:
+        """Return this line with one more access."""
+        return self._replace(accesses=(*self.accesses, (name, is_write)))

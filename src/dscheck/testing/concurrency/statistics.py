@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
-from dscheck.testing.concurrency.operations import EXIT, LAST, CallRecord
+from dscheck.testing.concurrency.operations import EXIT, IN_PLACE_OPERATORS, ITERATE, LAST, SETTER, CallRecord
 
 
 class CallStatistics:
@@ -99,8 +99,13 @@ class CallStatistics:
             return Doubt(reason, f"return an object that works in any thread or task, {remedy}")
         if calls and raised + self._blocked.total() == calls:
             return Doubt("no call returned", "use test doubles for what the calls wait for")
-        if self.always_raised and not self._results_vary:
-            name, error = next(iter(self.always_raised.items()))
+        failing = [
+            (name, error)
+            for name, error in self.always_raised.items()
+            if not (name.endswith(SETTER) or name in (ITERATE, *IN_PLACE_OPERATORS))
+        ]
+        if failing and not self._results_vary:
+            name, error = failing[0]
             reason = (
                 f"every call of {name} raised {error!r}, and the results of the other calls never changed"
             )

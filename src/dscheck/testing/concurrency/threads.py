@@ -137,12 +137,14 @@ class ScheduledThread:
             self._resumed_line = self._log_line(frame, lines)
 
         def trace_step(frame: FrameType, event: str, _: Any) -> Any:
-            if event == "opcode" and self.is_preemptible:
+            if event == "opcode":
                 offset = frame.f_lasti
-                if offset in steps or reads.get(offset) in written:
+                if self.is_preemptible and (offset in steps or reads.get(offset) in written):
                     if offset in writes:
                         written.add(writes[offset])
                     scheduler.step(self)
+                if lines and (name := writes.get(offset) or reads.get(offset)):
+                    lines[-1] = lines[-1].add_access(name, is_write=offset in writes)
             elif event == "line" and lines is not None:
                 self._log_line(frame, lines)
             return trace_step

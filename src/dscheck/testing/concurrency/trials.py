@@ -20,9 +20,9 @@ from dscheck.specifications.specification import Specification
 from dscheck.testing.concurrency.clients import NeedsLoop
 from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.linearization import Criterion
-from dscheck.testing.concurrency.members import find_members, has_assertions, has_member
+from dscheck.testing.concurrency.members import find_members, has_assertions, has_member, list_unused_members
 from dscheck.testing.concurrency.object_graph import analyze
-from dscheck.testing.concurrency.operations import ENTER, Program
+from dscheck.testing.concurrency.operations import ENTER, ITERATE, Program
 from dscheck.testing.concurrency.oracles import NondeterminismError, create_specification_oracle
 from dscheck.testing.concurrency.patching import patch_primitives
 from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed, TimeBudget
@@ -88,6 +88,7 @@ _ARGUMENTS_REMEDY: Final = (
     "annotate its parameters, or give strategies, as in "
     "arguments={'size': hypothesis.strategies.integers(1, 3)}"
 )
+_UNUSED_REASON: Final = "it is inherited, or may not be meant to be atomic; name it in methods= to use it"
 _THREADS_ADVICE: Final = (
     "The clients were threads. If only the tasks of one event loop share the object, "
     "declare the test `async def`."
@@ -190,6 +191,10 @@ class _TestRunner:
         for module in self._composition.standard_modules:
             subject.scope.include(module)
         self._members = find_members(instance, options["methods"], options["exclude"])
+        if "spec" in options:  # it has no function for them
+            self._members = {name: one for name, one in self._members.items() if not one.is_implicit}
+        elif not options["methods"]:
+            subject.ignored_attributes = options["exclude"]
         if "spec" in options and not options["methods"] and len(self._members) > 1:
             self._members.pop(ENTER, None)  # a specification has no such function
         subject.loop_members = {name for name, member in self._members.items() if member.is_async}
@@ -312,6 +317,11 @@ class _TestRunner:
             or any(map(has_assertions, self._members.values())),
         )
         skipped = self._calls.skipped | dict.fromkeys(options["exclude"], "excluded")
+        is_default = not options["methods"] and "spec" not in options
+        unused = [name for name in list_unused_members(self._instance) if is_default and name not in skipped]
+        account += Account(
+            left_out=tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
+        )
         is_too_short = self._was_cut and statistics.schedules < 2 * statistics.programs + _MIN_PROGRAMS
         return account + Account(
             left_out=tuple(
@@ -329,6 +339,12 @@ class _TestRunner:
     def _list_assumptions(self, phases: Sequence[_Phase]) -> Iterator[str]:
         kinds = ("tasks of one event loop" if phase.are_tasks else "threads" for phase in phases)
         yield f"clients are {' or '.join(kinds)}"
+        if kept := self._subject.scope.module_state.kept:
+            yield f"the first use of {', '.join(sorted(kept))} has no race (it cannot be undone between runs)"
+        if inexact := self._checker.inexact_statistics:
+            yield f"lost updates of {', '.join(sorted(inexact))} do no harm (name them in methods= to check)"
+        if ITERATE in self._calls.by_member:
+            yield "an iteration may yield any items, but must not raise"
         if self._was_cut:
             yield f"the search ended at its budget of {self._seconds:g} s (seconds=)"
         for error in self._subject.background_errors.values():
