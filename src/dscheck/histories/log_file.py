@@ -57,10 +57,22 @@ class LogFile:
         self._lock = threading.Lock()
         self._file = path.open("wb", buffering=0)  # unbuffered, so that a forked child has nothing to flush
         self._write_text(header_line)
+        self._fields, self._header_size = fields, len(header_line)
         self._closed = threading.Event()
         self._thread = threading.Thread(target=self._flush_periodically, name="dscheck recorder", daemon=True)
         self._thread.start()
         _OPEN_LOGS.add(self)
+
+    def complete_header(self, inferred: dict[str, Any]) -> None:
+        """Add fields to the header, unless it describes the data already or an event has been recorded."""
+        with self._lock, suppress(TypeError, ValueError, RecursionError):  # a value that cannot be stored
+            is_fixed = self.stop_reason or self._fields.keys() & {"datatype", "initial", "hints"}
+            if is_fixed or not inferred or self.events or self.path.stat().st_size != self._header_size:
+                return
+            header_line = f"{_HEADER_OPEN}{snapshot_json(self._fields | inferred)[1:]}\n"
+            self._fields |= inferred
+            self._file.seek(0)
+            self._write_text(header_line)
 
     def flush(self) -> None:
         """Write the queued events. Raises OSError if that fails."""

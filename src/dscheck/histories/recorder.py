@@ -23,6 +23,7 @@ from weakref import WeakKeyDictionary, finalize
 from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.histories.history import History
+from dscheck.histories.known_classes import infer_header
 from dscheck.histories.log_file import Json, LogFile, RawEvent, SharedFile, snapshot_json
 from dscheck.histories.proxies import RecordingProxy, WatchSettings, record_calls
 from dscheck.histories.read_errors import ErrorTypes
@@ -120,7 +121,9 @@ class Recorder:
         Raises:
             TypeError: `not_found` is not an exception type, or several.
         """
-        return RecordingProxy(target, _build_settings(self, process, not_found, ignore))
+        settings = _build_settings(self, process, not_found, ignore)
+        self._log.complete_header(infer_header(target))
+        return RecordingProxy(target, settings)
 
     def wrap(
         self,

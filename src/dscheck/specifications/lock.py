@@ -59,6 +59,33 @@ class Mutex(Specification):
         return "held" if state else "free"
 
 
+class Semaphore(Specification):
+    """A counting semaphore, for histories with the hint `permits`.
+
+    `acquire` takes a permit, or returns False if there is none. `release` adds one, or its argument.
+    """
+
+    name = "semaphore"
+    functions = ("acquire", "release", "locked")
+
+    def __init__(self, permits: int) -> None:
+        if type(permits) is not int or permits < 0:
+            raise DscheckError(f"the hint permits must be 0 or more, not {format_literal(permits)}")
+        self._permits = permits
+
+    def initial(self) -> Hashable:
+        return self._permits
+
+    def step(self, state: Any, call: Call) -> Any:
+        if call.function == "release":
+            return state + (call.argument if _is_token(call.argument) else 1)
+        if call.function == "locked":  # it is also true while a woken waiter has not yet run
+            return REFUSED if call.result is False and not state else state
+        if call.result is False:
+            return REFUSED if state else state
+        return state - 1 if state else REFUSED
+
+
 class FencedLock(Specification):
     """A lock whose `acquire` returns a fencing token: an integer greater than all earlier tokens.
 

@@ -35,6 +35,7 @@ from dscheck.histories.options import Excuse
 from dscheck.histories.values import NIL
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
+from dscheck.specifications.lock import Semaphore
 from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
@@ -224,6 +225,8 @@ def _choose_datatype(state: Interpretation) -> Interpretation:
         state = replace(state, history=history, recorded=history)
     if state.decisions.datatype:
         return state
+    if not model and "permits" in history.hints:
+        model = Semaphore(history.hints["permits"])
     if isinstance(model, str) and not datatypes.resolve_transactional(history, model):
         model = datatypes.build_specification(history, model)
     if isinstance(model, Specification):

@@ -42,6 +42,7 @@ _HINTS: Final = (
     *("datatype", "initial", "order", "capacity", "rate"),
     *("total", "negative_balances", "partial", "notes", "account", "suspects", "readings"),
     "values_as_arguments",
+    "permits",
 )
 """The known keys of `hints`. `order` applies to priority queues, `capacity` and `rate` to rate limiters."""
 _MAX_HEADER_BYTES: Final = 1 << 24
