@@ -35,6 +35,7 @@ SPECIAL_PARTS = (
     "&",
     "\n",
     "@127.0.0.1:1/",
+    ",",
 )
 PASSWORDS = [f"zebra{part}quux" for part in SPECIAL_PARTS]
 FORMS = (
@@ -42,6 +43,8 @@ FORMS = (
     "postgresql://me@127.0.0.1:1/db?password={}&sslmode=disable",
     "mysql://me:{}@127.0.0.1:1/db",
     "mysql://me:{}@127.0.0.1:port/",
+    "postgresql://me:{}@127.0.0.1:1,127.0.0.1:2/db",
+    "mysql://me:{}@127.0.0.1:1,127.0.0.1:2/db",
     "oracle://me:{}@127.0.0.1:1",
     "jdbc:postgresql://127.0.0.1:1/db?user=me&password={}",
     "postgresql:/me:{}@127.0.0.1:1",
@@ -129,6 +132,8 @@ def test_a_run_does_not_print_its_url() -> None:
         ("mysql://root:123/x@db", "mysql://root:***@db"),
         ("postgresql://me@db:5432/test?sslmode=require", None),
         ("postgresql://[::1]:5432/test", None),
+        ("etcd://me:a,b@one:2379,two:2379", "etcd://me:***@one:2379,two:2379"),
+        ("postgresql://one:5432,two:5432/test", None),
         ("./mine.py:Mine", None),
         ("partition:leader", None),
     ],

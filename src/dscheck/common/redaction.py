@@ -17,11 +17,9 @@ _IN_TEXT: Final = (
     re.compile(rf"""{_KEY}('(?:\\.|[^'\\\n]){{0,1024}}'|"[^"\n]{{0,1024}}"|[^\s&]+)"""),
 )
 """Passwords within any text, where white space ends a URL.  Repeats are bounded to keep the time linear."""
-_PORT: Final = r"\d+(?:,[\w.-]+:\d+)*+"
-"""A port, and any further nodes of a cluster."""
 _IN_ARGUMENT: Final = (
     # user:password@host, with or without a scheme; an @ in the value of a later parameter is not its end
-    re.compile(rf"^(?>[^@]*?://|[\w+=-]*:/)?+[^:]*+:(?!{_PORT}/[^@?]*\?\w+=|//)(.+)@", re.DOTALL),
+    re.compile(r"^(?>[^@]*?://|[\w+=-]*:/)?+[^:]*+:(?!\d+/[^@?]*\?\w+=|//)(.+)@", re.DOTALL),
     re.compile(r"^[^@]*?://[^:/@\[]*+:(?!\d*(?:[/?,]|$))([^@]+)$"),  # the same with the host forgotten
     re.compile(rf"[?&]\w{{0,9}}{_KEY}(.+?)(?=&\w+=|\Z)", re.DOTALL),
     re.compile(rf"{_KEY}('(?:\\.|[^'\\])*+'?|.+?(?=[\s;&]\w+ ?=|\Z))", re.DOTALL),
