@@ -30,15 +30,15 @@ class CommandLine:
         self, python: str | None = None, script: Path = _CHILD, variables: Mapping[str, str] | None = None
     ) -> None:
         self.python, self._given_python = python or sys.executable, python
-        environment = {**os.environ, **(variables or {})}
+        self._environment = {**os.environ, **(variables or {})}
         if python:
-            environment.pop("PYTHONPATH", None)
+            self._environment.pop("PYTHONPATH", None)
         try:
             self._child = subprocess.Popen(
                 [self.python, "-P", script],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
-                env=environment,
+                env=self._environment,
                 text=True,
             )
         except OSError as error:
@@ -63,3 +63,16 @@ class CommandLine:
         except (BrokenPipeError, json.JSONDecodeError):
             raise BenchmarkError(f"{self.python} gave no reply to: dscheck {' '.join(words)}") from None
         return Reply(words, code, output)
+
+    def run_in_new_process(self, *arguments: str) -> Reply:
+        """Run a command that starts servers. Several threads may call this at once."""
+        process = subprocess.run(
+            [self.python, "-P", "-m", "dscheck", *arguments],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env=self._environment,
+            text=True,
+            check=False,
+        )
+        return Reply(arguments, process.returncode, process.stdout)
