@@ -104,8 +104,8 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(Run, "_wait_for_first_success", lambda *_: is_done.wait(TIMEOUT_SECONDS))
     monkeypatch.setattr("dscheck.recording.workloads.workload._FILL_BATCH_ROWS", 100)
     monkeypatch.setattr("dscheck.recording.workloads.lease._MAX_HOLD_SECONDS", 0)
-    for name in ("_RECOVERY_TIMEOUT_SECONDS", "_RECONNECT_SECONDS", "_OVERTIME_SECONDS"):
-        monkeypatch.setattr(f"dscheck.recording.run.{name}", 0)
+    for name in ("run._RECOVERY_TIMEOUT_SECONDS", "run._RECONNECT_SECONDS", "recovery._OVERTIME_SECONDS"):
+        monkeypatch.setattr(f"dscheck.recording.{name}", 0)
 
     def run(workload: str, fails, outcome: str = "failed", actions: int = 60, **options) -> Path:
         remaining = iter(range(actions))
@@ -135,8 +135,7 @@ def test_a_function_that_always_fails_never_holds(record, workload: str, functio
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_a_healthy_short_run_holds(record, workload: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.recording.run._OVERTIME_SECONDS", TIMEOUT_SECONDS)
+def test_a_healthy_short_run_holds(record, workload: str) -> None:
     actions = Random(workload).randint(20, 60)
     assert verify(record(workload, lambda _: False, actions=actions)).verdict is Verdict.HOLDS
 
@@ -145,12 +144,12 @@ def test_clients_continue_until_each_function_has_succeeded(tmp_path: Path, monk
     class Late(load_workload_class("read-your-writes")):
         def act(self, client):
             with suppress(NoEffect), client.call("write", 0, key=-1):
-                if not client.progress.overtime_ends:
+                if not client.progress.attempts.is_recovering:
                     raise NoEffect("a conflict")
             with client.call("read", key=-2):
                 pass
 
-    monkeypatch.setattr("dscheck.recording.run._OVERTIME_SECONDS", TIMEOUT_SECONDS)
+    monkeypatch.setattr("dscheck.recording.recovery._OVERTIME_SECONDS", TIMEOUT_SECONDS)
     history = Run(database=Sqlite, workload=Late(2), seconds=0, clients=1).record(tmp_path / "run")
     assert verify(history).verdict is Verdict.HOLDS
 
@@ -207,7 +206,7 @@ def test_record_command_reports_what_was_not_tested(tmp_path: Path, monkeypatch:
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(Run, "_wait_for_first_success", wait_for_failure)
-    monkeypatch.setattr("dscheck.recording.run._OVERTIME_SECONDS", 0)
+    monkeypatch.setattr("dscheck.recording.recovery._OVERTIME_SECONDS", 0)
     Path("mine.py").write_text(WORKLOAD)
     for status, *options in ((0,), (3, "--verify"), (0, "--verify", "--allow-vacuous")):
         completed = dscheck(

@@ -13,6 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 from dscheck import Verdict, read, verify
+from dscheck.recording.routing import Router
 from dscheck.recording.run import Run
 from dscheck.recording.systems import load_system_class
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
@@ -115,5 +116,5 @@ def test_clients_keep_to_the_rate() -> None:
     idle = SimpleNamespace(act=lambda _: None)
     client = Client(SimpleNamespace(errors=()), None, Random(3), Progress(), count())
     run = Run(database=load_system_class("sqlite"), workload=idle, rate=50, clients=8)
-    run._run_steps(SimpleNamespace(wait=wait), client)
+    run._run_steps(SimpleNamespace(wait=wait), client, Router(lambda _: client.session, 1, 1, 3))
     assert 45 < 8 * client.progress.done / sum(pauses) < 55

@@ -19,6 +19,8 @@ from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.histories.metadata import NODE_FAILURES
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path
@@ -67,6 +69,18 @@ _OPTIONS: Final = (
         multiple=True,
         type=click.Choice(list(FAULTS)),
         help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}.",
+    ),
+    _system(
+        "--start-timeout",
+        type=parse_seconds,
+        metavar="T",
+        help="Time limit for a server to start or restart.  [default: 60s]",
+    ),
+    _system(
+        "--recovery-timeout",
+        type=parse_seconds,
+        metavar="T",
+        help="Time limit for the system to work again after a fault.  [default: 30s]",
     ),
     _command(
         "--fault-command",
@@ -202,6 +216,8 @@ def record(
         faults=(*faults, *_pop_command_faults(options)),
         nodes=nodes or 0,
         program=program,
+        start_timeout=options.pop("start_timeout"),
+        recovery_timeout=options.pop("recovery_timeout"),
         allow_vacuous=allow_vacuous,
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, name))))
@@ -248,7 +264,7 @@ def _report_run(
     errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []
     if check is None:  # otherwise the account is part of the result
         show([*Account.from_json(run_info["account"]).lines(), *errors], err=True)
-        return 0
+        return Verdict.VIOLATED.exit_code if run_info.get(NODE_FAILURES) else 0
     result = check(history.parent, run_info["level"])
     write_text(history.with_name("verdict.json"), render_json(result))
     page = history.with_name("page.html")

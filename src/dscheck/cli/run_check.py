@@ -14,6 +14,7 @@ from dscheck.consistency.implications import propagate_verdicts
 from dscheck.consistency.isolation.bank import BANK_LEVELS
 from dscheck.consistency.level_result import INTERRUPT_REASON, mark_unchecked
 from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, select_weakest
+from dscheck.consistency.node_failures import CRASH_FREE
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
 from dscheck.histories.history import History
@@ -100,5 +101,6 @@ def _include_level(default: Verification, history: History, level: str) -> Verif
 
 
 def _explain_substitute(result: Verification, reason: str) -> Verification:
-    remark = f"{reason}; checked {join_with_and(result.requested_levels)} instead"
+    levels = [level for level in result.requested_levels if level != CRASH_FREE]
+    remark = f"{reason}; checked {join_with_and(levels)} instead"
     return replace(result, remarks=(*result.remarks, remark))

@@ -18,6 +18,7 @@ from dscheck.consistency import terminal
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import LevelResult, mark_unchecked, merge_accounts, undecided_if_holds
 from dscheck.consistency.levels import list_implied, resolve
+from dscheck.consistency.node_failures import CRASH_FREE, report_node_failures
 from dscheck.consistency.vacuity import build_account
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
@@ -74,6 +75,11 @@ class Verification(Outcome):
 
     def __post_init__(self) -> None:
         """Let the account decide each level at which the checkers found no violation."""
+        if failures := self.history.metadata.node_failures:
+            results = [result for result in self.level_results if result.level != CRASH_FREE]
+            object.__setattr__(self, "level_results", (*results, report_node_failures(failures)))
+            for name in ("requested_levels", "weakest_violated"):
+                object.__setattr__(self, name, tuple(dict.fromkeys((*getattr(self, name), CRASH_FREE))))
         if not self.account.exercised and not self.abort_reason:
             derived = build_account(self.history, Decisions(datatype=self.datatype)) + self.account
             object.__setattr__(self, "account", derived)

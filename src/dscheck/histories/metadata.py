@@ -3,7 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
+
+NODE_FAILURES: Final = "node_failures"
+"""The hint that lists each `NodeFailure` of a recorded run."""
+
+
+class NodeFailure(NamedTuple):
+    """A node that exited by itself, or did not come back after a fault."""
+
+    sentence: str
+    log: str
+    """The end of its log."""
 
 
 class Metadata(NamedTuple):
@@ -24,6 +35,9 @@ class Metadata(NamedTuple):
     allows_negative_balances: bool
     suspected_time_unit: str | None
     """The unit that the times seem to have, if it is not the declared one."""
+    has_whole_final_polls: bool = False
+    """Whether each process with marked polls reads the log from its beginning."""
+    node_failures: tuple[NodeFailure, ...] = ()
 
     @classmethod
     def from_hints(cls, hints: Mapping[str, Any]) -> Metadata:
@@ -37,4 +51,6 @@ class Metadata(NamedTuple):
             total=hints.get("total"),
             allows_negative_balances=bool(hints.get("negative_balances")),
             suspected_time_unit=hints.get("looks_like"),
+            has_whole_final_polls=bool(hints.get("whole_final_polls")),
+            node_failures=tuple(map(NodeFailure._make, hints.get(NODE_FAILURES, ()))),
         )

@@ -8,7 +8,11 @@
 # network/    the hosts that nodes run on, and network faults between them
 # clocks      clock skew
 # disks       slow disks and power loss
-# faults      the nemesis: injects faults into servers and networks
+# faults      the built-in faults of servers and networks
+# nemesis     injects one fault at a time
+# health      which nodes respond, and which have failed
+# recovery    waits for the system to work again, and runs the final reads
+# routing     moves a client to the leader and back
 # commands    runs a user's commands, without a shell
 # command_faults  faults that a user's pair of commands injects and heals
 # clients     the threads and processes that run the clients

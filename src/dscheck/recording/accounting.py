@@ -5,14 +5,16 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from math import ceil
 from pathlib import Path
 from shutil import copyfileobj
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.files import atomic_write
+from dscheck.histories.metadata import NODE_FAILURES, NodeFailure
 from dscheck.recording.faults import suggest_remedy
 from dscheck.recording.workloads.workload import Progress, allocate_shared
 
@@ -20,6 +22,7 @@ _PADDING: Final = "x-padding"
 _RESERVED_BYTES: Final = 4_000
 """Space in the header that is reserved for the account."""
 _UNFINISHED: Final = Doubt("the run has not ended, or was killed before its final checks", "record again")
+WAIT_LONGER: Final = "see the servers' logs; if the system needs more time, raise --recovery-timeout"
 _JSON_STRING: Final = rb'"(?:[^"\\]|\\.)*+"'
 _EVENT: Final = re.compile(
     rb'\{"type":"(invoke|ok|fail)","time":\d+,"process":(%s|[^,}]++)(?:,"f":(%s))?'
@@ -28,54 +31,105 @@ _EVENT: Final = re.compile(
 """The start of a line that a `Recorder` writes; the rest may be a large value, and is not parsed."""
 
 
+class Injection(NamedTuple):
+    """One occurrence of a fault."""
+
+    has_struck: bool
+    recovery_seconds: float | None = None
+    """The time from the end of the fault to the next successful operation; None if there was none."""
+
+    @property
+    def is_tested(self) -> bool:
+        return self.has_struck and self.recovery_seconds is not None
+
+
 @dataclass(slots=True)
 class Evidence:
     """The facts about a run that its history does not show."""
 
-    faults: dict[str, list[bool]]
-    """For each fault, whether each of its injections took effect."""
-    lacks_final_read: bool
+    faults: dict[str, list[Injection]]
+    has_final_read: bool
+    """Whether the workload has one."""
     progress: Progress = field(default_factory=lambda: allocate_shared(Progress))
     commands: set[str] = field(default_factory=set)
     """The names of the faults that a user's commands inject."""
-    failed_heal: str = ""
-    """The error of the heal command that ended the run early, if any."""
+    interruption: Doubt | None = None
+    """Why the faults ended early, unless a node failed."""
+    failures: list[NodeFailure] = field(default_factory=list)
+    silent_nodes: list[int] = field(default_factory=list)
+    """The nodes that did not respond at the end."""
+    lacks_leader: bool = False
+    """Whether all nodes responded at the end, but agreed on no leader."""
+    settle_seconds: float = 0.0
+    """The pause before the final reads."""
+    read_nodes: list[int] = field(default_factory=list)
+    """The nodes whose final read completed."""
+    unread_nodes: dict[int, str] = field(default_factory=dict)
+    """The last error of each node whose final read did not complete, unless it redirects clients."""
 
     def build_account(self, history: Path, redact: Callable[[str], str]) -> Account:
         """Return the account of the run; `redact` masks passwords in the system's errors."""
         outcomes = _count_outcomes(history)
         calls = (Exercise(f"{name} call", sum(parts.values()), parts) for name, parts in outcomes.items())
-        faults = (
-            Exercise(f"{name} fault", len(injections), {"struck": sum(injections)})
-            for name, injections in self.faults.items()
+        faults = (_count_injections(name, injections) for name, injections in self.faults.items())
+        reads = [Exercise("node", len(self.read_nodes), {"read at the end": len(self.read_nodes)})]
+        assumption = f"the replicas caught up in the {self.settle_seconds:g} s before the final reads"
+        doubts = (*self._find_call_doubts(outcomes, redact), *self._find_recovery_doubts(redact))
+        return Account(
+            exercised=(*calls, *faults, *(reads if len(self.read_nodes) > 1 else [])),
+            assumptions=(assumption,) if self.settle_seconds else (),
+            untested=doubts,
+            warnings=tuple(map(redact, self._find_warnings())),
         )
-        return Account(exercised=(*calls, *faults), untested=tuple(self._find_doubts(outcomes, redact)))
 
-    def _find_doubts(
+    def _find_call_doubts(
         self, outcomes: Mapping[str, Mapping[str, int]], redact: Callable[[str], str]
     ) -> Iterator[Doubt]:
-        def format_remedy(error: str) -> str:
-            return (
-                f"fix the cause and record again (last error: {redact(error)})" if error else "record again"
-            )
-
         errors = self.progress.attempts.never_succeeded()
         without_success = [name for name, parts in outcomes.items() if not parts["ok"]]
         for name in [*without_success, *sorted(errors.keys() - outcomes.keys())]:
-            yield Doubt(f"no {name} succeeded", format_remedy(errors.get(name, "")))
-        if self.lacks_final_read:
+            yield Doubt(f"no {name} succeeded", _format_remedy(redact(errors.get(name, ""))))
+        if self.has_final_read and not self.read_nodes:
             reason = "the final read did not complete, so lost data may have gone unnoticed"
-            yield Doubt(reason, format_remedy(self.progress.last_error))
-        if self.failed_heal:
-            yield Doubt(
-                self.failed_heal, "the fault may still be in effect: heal it by hand, and record again"
-            )
+            yield Doubt(reason, _format_remedy(redact(self.progress.last_error)))
+
+    def _find_recovery_doubts(self, redact: Callable[[str], str]) -> Iterator[Doubt]:
+        if self.interruption:
+            yield self.interruption
+        for node in self.silent_nodes:
+            yield Doubt(f"node {node + 1} did not respond at the end of the run", WAIT_LONGER)
         for name, injections in self.faults.items():
-            if not any(injections):
+            if not any(one.has_struck for one in injections):
                 remedy = (
                     "fix what `record` reported about it" if name in self.commands else suggest_remedy(name)
                 )
                 yield Doubt(f"the fault {name} never took effect", remedy if injections else "record again")
+            elif any(one.has_struck and not one.is_tested for one in injections):
+                yield Doubt(f"no operation succeeded after the fault {name}", WAIT_LONGER)
+        for name, error in self.progress.attempts.failing_since_recovery().items() if self.faults else ():
+            last_error = f" (last error: {redact(error)})" if error else ""
+            yield Doubt(f"no {name} succeeded after the last fault{last_error}", WAIT_LONGER)
+
+    def _find_warnings(self) -> Iterator[str]:
+        for name, error in () if self.faults else self.progress.attempts.failing_since_recovery().items():
+            yield f"every {name} failed at the end of the run" + (f": {error}" if error else "")
+        if self.lacks_leader:
+            yield "the nodes agreed on no leader at the end of the run"
+        for node, error in sorted(self.unread_nodes.items()) if self.read_nodes else ():
+            yield f"the final read of node {node + 1} did not complete: {error}"
+        if self.faults and not self.has_final_read:
+            yield "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
+
+
+def _format_remedy(error: str) -> str:
+    return f"fix the cause and record again (last error: {error})" if error else "record again"
+
+
+def _count_injections(name: str, injections: Sequence[Injection]) -> Exercise:
+    parts = {"struck": sum(one.has_struck for one in injections)}
+    if times := [one.recovery_seconds or 0.0 for one in injections if one.is_tested]:
+        parts[f"recovered within {ceil(max(times) * 100) / 100:.2f} s"] = len(times)
+    return Exercise(f"{name} fault", len(injections), parts)
 
 
 def _count_outcomes(history: Path) -> dict[str, dict[str, int]]:
@@ -108,13 +162,15 @@ def build_initial_header(header: Mapping[str, Any]) -> dict[str, Any]:
     return {**header, "hints": hints, _PADDING: " " * _RESERVED_BYTES}
 
 
-def store_account(account: Account, history: Path) -> None:
-    """Write the account into the header of a closed history, in place if it fits."""
+def store_account(account: Account, history: Path, failures: Sequence[NodeFailure] = ()) -> None:
+    """Write the account and the failed nodes into the header of a closed history, in place if it fits."""
     with history.open("r+b") as file:
         old_header = file.readline()
         header = json.loads(old_header)
         del header[_PADDING]
         header["hints"]["account"] = account.to_json()
+        if failures:
+            header["hints"][NODE_FAILURES] = failures
         new_header = json.dumps(header).encode()
         if len(new_header) < len(old_header):
             file.seek(0)

@@ -1,4 +1,4 @@
-"""Tracks, across processes, whether each kind of operation has ever succeeded, and its last error."""
+"""Tracks, across processes, whether each kind of operation has succeeded, and its last error."""
 
 from __future__ import annotations
 
@@ -17,11 +17,16 @@ class _Slot(Structure):
         ("name", c_wchar * _MAX_NAME_CHARS),
         ("has_succeeded", c_bool),
         ("has_failed", c_bool),
+        ("has_succeeded_again", c_bool),
+        ("has_failed_again", c_bool),
         ("error", c_wchar * _MAX_ERROR_CHARS),
     )
     name: str
     has_succeeded: bool
     has_failed: bool
+    has_succeeded_again: bool
+    """Whether it has succeeded since the recovery phase began."""
+    has_failed_again: bool
     error: str
 
 
@@ -31,21 +36,39 @@ class Attempts(Structure):
     Its flags are only ever set, so it needs no lock.
     """
 
-    _fields_ = (("_slots", _Slot * _SLOT_COUNT),)
+    _fields_ = (("_slots", _Slot * _SLOT_COUNT), ("is_recovering", c_bool))
+    is_recovering: bool
+
+    def begin_recovery(self) -> None:
+        self.is_recovering = True
 
     def record_success(self, names: Iterable[str]) -> None:
         for name in names:
-            self._find_slot(name).has_succeeded = True
+            slot = self._find_slot(name)
+            slot.has_succeeded = True
+            if self.is_recovering:
+                slot.has_succeeded_again = True
 
     def record_failure(self, names: Iterable[str], error: str) -> None:
         """Record a definite failure or an indeterminate outcome for each of these kinds of operation."""
         for name in names:
             slot = self._find_slot(name)
             slot.error, slot.has_failed = error[:_MAX_ERROR_CHARS], True
+            if self.is_recovering:
+                slot.has_failed_again = True
 
     def never_succeeded(self) -> dict[str, str]:
         """Return the kinds that have only failed, each with its last error."""
         return {slot.name: slot.error for slot in self._slots if slot.has_failed and not slot.has_succeeded}
+
+    def have_all_recovered(self) -> bool:
+        """Return whether every kind has succeeded in the recovery phase."""
+        return all(slot.has_succeeded_again for slot in self._slots if slot.name)
+
+    def failing_since_recovery(self) -> dict[str, str]:
+        """Return the kinds that once succeeded, but only failed in the recovery phase, with the error."""
+        failed = (slot for slot in self._slots if slot.has_succeeded and slot.has_failed_again)
+        return {slot.name: slot.error for slot in failed if not slot.has_succeeded_again}
 
     def _find_slot(self, name: str) -> _Slot:
         """Find or claim the slot for a name. Once the table is full, further names are not stored."""

@@ -1,4 +1,4 @@
-"""The nemesis: injects one fault at a time into a healthy system, and heals it before the next."""
+"""The built-in faults, and the network that they need."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from itertools import permutations
 from random import Random
-from time import monotonic, sleep
+from time import sleep
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
@@ -26,8 +26,6 @@ _SLOW_LOG: Final = "slow-disk.log"
 _SINGLE_NODE_FAULT_SECONDS: Final = 0.5
 """In a cluster, a fault lasts long enough for a leader election instead."""
 _CLOCK_SKEW_SECONDS: Final = 60
-_RECOVERY_TIMEOUT_SECONDS: Final = 30.0
-_POLL_SECONDS: Final = 0.05
 
 
 @contextmanager
@@ -201,12 +199,11 @@ def build_shape(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
     }
 
 
-def inject(fault: str, system: System, recorder: Recorder, rng: Random) -> bool:
+def inject(fault: str, system: System, leader: int, recorder: Recorder, rng: Random) -> bool:
     """Inject a fault, heal it, and return whether it affected traffic, a sync or a running server.
 
-    Raises DscheckError if the system has not recovered from the previous fault.
+    Raises DscheckError if a node does not come back.
     """
-    leader = _wait_for_leader(system, fault)
     others = [node for node in range(len(system.servers)) if node != leader]
     nodes = [leader, *rng.sample(others, len(others))]
     active_fault: AbstractContextManager[None]
@@ -215,7 +212,7 @@ def inject(fault: str, system: System, recorder: Recorder, rng: Random) -> bool:
         description = f"from node {leader + 1} to node {nodes[1] + 1}"
         active_fault = _fail_over(system, nodes)
     elif fault in _NETWORK_FAULTS:
-        description = f"node {leader + 1} was the leader"
+        description = f"node {leader + 1} {'was' if system.has_leader else 'took the place of'} the leader"
         active_fault = _shape_network(system.network, build_shape(fault, nodes))
     elif fault == POWER:
         description = "all nodes"
@@ -252,19 +249,6 @@ def suggest_remedy(fault: str) -> str:
             "connect with `open_connection(host, address, port)` and start each `Server` with its `host`"
         )
     return "start each node as a `Server` with its `host`, and keep it in `self.servers`"
-
-
-def _wait_for_leader(system: System, fault: str) -> int:
-    """Wait until the system is healthy, and return its leader. Raises DscheckError on timeout."""
-    deadline = monotonic() + _RECOVERY_TIMEOUT_SECONDS
-    while (leader := system.leader()) is None:
-        if monotonic() > deadline:
-            raise DscheckError(
-                f"{system.name} did not become healthy within {_RECOVERY_TIMEOUT_SECONDS:.0f} s, "
-                f"so {fault} was not injected"
-            )
-        sleep(_POLL_SECONDS)
-    return leader
 
 
 def require_servers(system: System) -> None:

@@ -15,6 +15,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from pathlib import Path
 from select import select
 from shutil import which
@@ -24,6 +25,7 @@ from typing import IO, Any, Final
 
 from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
+from dscheck.common.option_names import format_option
 from dscheck.recording import supervisor
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.supervisor import children as children
@@ -31,7 +33,8 @@ from dscheck.recording.supervisor import descendants
 from dscheck.recording.supervisor import parent_of as parent_of
 
 _TIMEOUT_SECONDS: Final = 60.0
-"""The time limit for a server to start or stop."""
+"""The time limit for a server to stop, and by default to start."""
+_start_timeout: Final[ContextVar[float | None]] = ContextVar("start_timeout", default=None)
 _POLL_SECONDS: Final = 0.02
 _HAS_PROC: Final = sys.platform == "linux"
 """Whether the descendants of a process can be listed."""
@@ -65,11 +68,14 @@ class Server:
         self._supervisor: subprocess.Popen[bytes] | None = None
         self._pid = 0
         """The process that runs the command, and the leader of its group."""
+        self._should_run = False
+        """Whether it was started, and has not been stopped on purpose since."""
+        self._crash = self._start_failure = ""
 
     def start(self) -> None:
         """Start the server. Raises OSError if the command cannot be executed."""
         with self._launch():
-            pass
+            self._should_run, self._start_failure = True, ""
 
     def run(self, seconds: float) -> int | None:
         """Run the command to completion. Return its exit status, or None if it was killed after `seconds`."""
@@ -114,13 +120,42 @@ class Server:
             self.kill()
             raise
 
-    def wait_until(self, is_ready: Callable[[], bool]) -> None:
-        """Wait until `is_ready()`. Raises DscheckError if the server exits first or takes too long."""
-        if not wait_until(lambda: self._has_ended or is_ready(), _TIMEOUT_SECONDS) or self._has_ended:
-            problem = "exited" if self._has_ended else f"was not ready after {_TIMEOUT_SECONDS:.0f} s"
-            self.kill()
-            output = self._log.read_text("utf-8", errors="replace")
-            raise DscheckError(f"{Path(self._command[0]).name} {problem}: {find_error_line(output)}")
+    def wait_until(self, is_ready: Callable[[], bool], goal: str = "it to respond") -> None:
+        """Wait until `is_ready()`, which `goal` describes.
+
+        Raises DscheckError if the server exits first or takes too long.
+        """
+        seconds = get_start_timeout()
+        if wait_until(lambda: self._has_ended or is_ready(), seconds) and not self._has_ended:
+            return
+        if self._has_ended:
+            problem, advice = self._describe_exit(), ""
+        else:
+            problem = f"was not ready after waiting {seconds:g} s for {goal}"
+            advice = f"; to wait longer, use {format_option('start_timeout', 'T')}"
+        self._should_run, self._start_failure = False, problem
+        self.kill()
+        name = Path(self._command[0]).name
+        raise DscheckError(f"{name} {problem}: {find_error_line(self.read_log())}{advice}")
+
+    def read_log(self) -> str:
+        """Return the server's output so far."""
+        return self._log.read_text("utf-8", errors="replace")
+
+    def describe_failure(self) -> str:
+        """Return how the server ended by itself or failed to start; empty if it did neither."""
+        if self._should_run and self._has_ended:
+            self._crash = self._crash or f"{self._describe_exit()}, although nothing had stopped it"
+        return self._crash or (self._start_failure and f"did not come back: it {self._start_failure}")
+
+    def _describe_exit(self) -> str:
+        status = self._supervisor.returncode if self._supervisor else 0
+        names = {128 + number: f" ({number.name})" for number in signal.Signals}
+        return f"exited with status {status}{names.get(status, '')}"
+
+    def _expect_exit(self) -> None:
+        self.describe_failure()  # an exit before this moment stays a failure
+        self._should_run = False
 
     @property
     def has_clock(self) -> bool:
@@ -163,6 +198,7 @@ class Server:
 
     def stop(self, by: signal.Signals) -> None:
         """Shut the server down gracefully with the signal `by`, and kill it if that takes too long."""
+        self._expect_exit()
         if self._supervisor is not None and (processes := self.processes):
             self._send(signal.SIGCONT, processes)
             main = [self._pid] if self._pid in processes else children(self._supervisor.pid)  # a daemon
@@ -176,12 +212,28 @@ class Server:
 
     def kill(self) -> None:
         """Kill all of its processes with SIGKILL, to simulate a crash."""
+        self._expect_exit()
         if self._supervisor is not None:
             self._send(signal.SIGKILL, self._freeze())
             self._supervisor.terminate()
             self._supervisor.wait(_TIMEOUT_SECONDS)
             if self._host.clock is not None:
                 self._host.clock.clean_up_after(self._pid)
+
+
+def get_start_timeout() -> float:
+    """Return the time limit for a server to start, in seconds."""
+    return _start_timeout.get() or _TIMEOUT_SECONDS
+
+
+@contextmanager
+def limit_starts(seconds: float | None) -> Iterator[None]:
+    """Set the time limit for each start of a server during the block; None means the default."""
+    token = _start_timeout.set(seconds)
+    try:
+        yield
+    finally:
+        _start_timeout.reset(token)
 
 
 def wait_until(condition: Callable[[], bool], seconds: float, pause: float = _POLL_SECONDS) -> bool:
@@ -269,9 +321,9 @@ def run_setup_command(command: Sequence[str | Path], user: str | None = None) ->
     """Run a command such as `initdb` to completion. Raises DscheckError if it fails or times out."""
     name = Path(command[0]).name
     with NamedTemporaryFile(prefix="dscheck-", suffix=".log") as log:
-        status = Server(command, Path(log.name), user).run(_TIMEOUT_SECONDS)
+        status = Server(command, Path(log.name), user).run(get_start_timeout())
         if status is None:
-            raise DscheckError(f"{name} did not finish within {_TIMEOUT_SECONDS:.0f} s")
+            raise DscheckError(f"{name} did not finish within {get_start_timeout():.0f} s")
         if status:
             raise DscheckError(
                 f"{name} failed: {find_error_line(log.read().decode('utf-8', errors='replace'))}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 from pathlib import Path
 from random import Random
@@ -18,27 +18,30 @@ from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
+from dscheck.histories.metadata import NODE_FAILURES
 from dscheck.histories.recorder import Recorder, SharedRecorder
 from dscheck.recording.accounting import Evidence, build_initial_header, store_account
 from dscheck.recording.clients import ClientProcesses, ClientThreads
-from dscheck.recording.command_faults import CommandFault, HealError
-from dscheck.recording.faults import FAILOVER, POWER, SLOW_DISK, create_network, inject, require_servers
-from dscheck.recording.processes import wait_until
+from dscheck.recording.command_faults import CommandFault
+from dscheck.recording.faults import FAILOVER, POWER, SLOW_DISK, create_network, require_servers
+from dscheck.recording.health import count_nodes
+from dscheck.recording.nemesis import Nemesis
+from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
+from dscheck.recording.recovery import Recovery
+from dscheck.recording.routing import Router
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.schema import SchemaLeftError
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import get_workload_name
-from dscheck.recording.workloads.workload import Client, Progress, Workload, summarize_error
+from dscheck.recording.workloads.workload import Client, Progress, Workload, has_final_read, is_built_in
 
 HISTORY_FILE: Final = "history.jsonl"
 _METADATA_FILE: Final = "run.json"
 """The description of a run, written last."""
 _CLIENT_TIMEOUT_SECONDS: Final = 10.0
 """The time limit for clients to complete their first operation, and to stop after the run."""
-_RECOVERY_TIMEOUT_SECONDS: Final = 20.0
-"""The time limit for the system to recover after the run, and again for the final read."""
-_OVERTIME_SECONDS: Final = 2.0
-"""Clients continue this long after the run if some kind of operation has never succeeded."""
+_RECOVERY_TIMEOUT_SECONDS: Final = 30.0
+"""The default of `Run.recovery_timeout`."""
 _FAULT_INTERVAL_SECONDS: Final = 0.5
 """The fault-free time before each round of faults."""
 _RECONNECT_SECONDS: Final = 0.05
@@ -68,6 +71,10 @@ class Run:
     """Accept a run in which a function or the final read never succeeded, or a fault never took effect."""
     program: str | Path | None = None
     """The server's executable or its folder; by default the one on the PATH."""
+    start_timeout: float | None = None
+    """The time limit for a server to start or restart, in seconds; 60 by default."""
+    recovery_timeout: float | None = None
+    """The time limit for the system to work again after a fault, in seconds; 30 by default."""
 
     @aliases.keywords({"told": "report"})
     def record(
@@ -90,6 +97,7 @@ class Run:
         nodes = self.nodes or self.database.sizes.start
         syncs = any(fault.startswith(SLOW_DISK) for fault in self._built_in_faults)
         with (
+            limit_starts(self.start_timeout),
             closing(create_network(self._built_in_faults, self.database, nodes)) as network,
             _create_folder(into, numbered) as folder,
             _tolerate_leftover_schema(folder, report),
@@ -119,10 +127,6 @@ class Run:
                 }
                 metadata |= {"level": database.level, **self._describe_settings(), **outcome}
                 (folder / _METADATA_FILE).write_text(json.dumps(metadata, indent=2) + "\n", "utf-8")
-            if not database.answers():
-                report(
-                    f"{version} no longer responds{'' if database.schema_name else ': its log may show why'}"
-                )
         return folder / HISTORY_FILE
 
     @property
@@ -183,20 +187,28 @@ class Run:
         self, database: System, session: Session, history: Path, report: Callable[[str], None]
     ) -> dict[str, Any]:
         """Write the history with its account, also after an error; return the fields for run.json."""
-        has_final_read = type(self.workload).finish is not Workload.finish
-        evidence = Evidence({name: [] for name in self._fault_names}, has_final_read)
+        evidence = Evidence({name: [] for name in self._fault_names}, has_final_read(self.workload))
         evidence.commands = set(self._fault_names) - set(self._built_in_faults)
+        recovery = Recovery(database, evidence, self.recovery_timeout or _RECOVERY_TIMEOUT_SECONDS)
         recorder_class = Recorder if self.processes == 1 else SharedRecorder
         recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(self.workload.header))
+        nemesis = Nemesis(self.faults, database, recorder, evidence, recovery, Random(self.seed), report)
         try:
             with recorder:
-                self._drive(database, session, recorder, evidence, report)
+                self._drive(database, session, recorder, evidence, recovery, nemesis)
         finally:
+            nemesis.collect_failures(self._redact)
             account = evidence.build_account(history, self._redact) + Account(
                 allow_vacuous=self.allow_vacuous
             )
-            store_account(account, history)
-        return {"account": account.to_json(), "last_error": self._redact(evidence.progress.last_error)}
+            store_account(account, history, evidence.failures)
+        for failure in evidence.failures:
+            report(failure.sentence)
+        return {
+            "account": account.to_json(),
+            "last_error": self._redact(evidence.progress.last_error),
+            NODE_FAILURES: [failure._asdict() for failure in evidence.failures],
+        }
 
     def _drive(
         self,
@@ -204,68 +216,78 @@ class Run:
         session: Session,
         recorder: Recorder,
         evidence: Evidence,
-        report: Callable[[str], None],
+        recovery: Recovery,
+        nemesis: Nemesis,
     ) -> None:
-        """Run the clients and inject faults until the time is up, then do the final read."""
-        progress, shared_numbers, is_single_process = evidence.progress, count(1), self.processes == 1
+        """Run the clients under faults until the time is up, let the system recover, and read everything."""
+        progress, shared_numbers, nodes = evidence.progress, count(1), count_nodes(database)
+        first_reader = (self.clients // nodes + 1) * nodes
+        unused_number = first_reader + nodes
+
+        def create_client(number: int, session: Session) -> Client:
+            numbers = shared_numbers if self.processes == 1 else count(number, unused_number - 1)
+            rng = Random(f"{self.seed} {number}")
+            is_final = is_settled and is_built_in(self.workload.finish)  # a user's may read only a part
+            return Client(session, recorder, rng, progress, numbers, is_final=is_final)
 
         def run_client(number: int, stop_event: Event) -> None:
-            with closing(database.session(number)) as client_session:
-                numbers = shared_numbers if is_single_process else count(number, self.clients + 1)
-                client = Client(client_session, recorder, Random(f"{self.seed} {number}"), progress, numbers)
-                if number <= self.clients:
-                    self._run_steps(stop_event, client)
-                elif self._run_final_read(client):
-                    evidence.lacks_final_read = False
+            with closing(Router(database.session, number, nodes, unused_number)) as router:
+                self._run_steps(stop_event, create_client(number, router.choose_session()), router)
 
+        is_settled = False
         clients = (
-            ClientThreads(run_client) if is_single_process else ClientProcesses(run_client, self.processes)
+            ClientThreads(run_client) if self.processes == 1 else ClientProcesses(run_client, self.processes)
         )
-        final_reader = ClientThreads(run_client)
         try:
             clients.start(range(1, self.clients + 1))
-            deadline, rng = monotonic() + self.seconds, Random(self.seed)
-            self._wait_for_first_success(progress, clients)
-            while not clients.failure:
-                sleep(min(max(deadline - monotonic(), 0.0), _FAULT_INTERVAL_SECONDS))
-                self._inject_each_fault(database, recorder, rng, evidence, report)
-                if monotonic() > deadline or evidence.failed_heal:
-                    progress.overtime_ends = 0.0 if clients.failure else monotonic() + _OVERTIME_SECONDS
-                    break
-                try:
-                    self.workload.fill(session)
-                except session.errors:  # retried in the next round
-                    session.close()
+            self._run_load(database, session, progress, clients, nemesis)
+            recovery.wait_for_each_function(clients)
         finally:
             # Even after Ctrl-C, the clients must stop before the servers do.
             have_ended = clients.stop(_CLIENT_TIMEOUT_SECONDS)
-        is_clean = have_ended and not clients.failure
-        if is_clean and wait_until(lambda: database.leader() is not None, _RECOVERY_TIMEOUT_SECONDS):
-            # The final read needs a healthy system, because a partitioned node may return stale data.
-            final_reader.start([self.clients + 1])
-            final_reader.stop(_RECOVERY_TIMEOUT_SECONDS + _CLIENT_TIMEOUT_SECONDS)
-        if failure := clients.failure or final_reader.failure:
+        failure: BaseException | None = clients.failure
+        if have_ended and not failure and nemesis.is_healed:
+            is_settled = recovery.wait_for_nodes()
+            if evidence.has_final_read:
+                if is_settled and nodes > 1:
+                    evidence.settle_seconds = database.settle_seconds
+                    sleep(database.settle_seconds)
+                failure = recovery.read_every_node(
+                    self.workload, create_client, first_reader, _CLIENT_TIMEOUT_SECONDS
+                )
+        if failure:
             raise DscheckError(self._redact(str(failure))) if type(failure) is DscheckError else failure
 
-    def _inject_each_fault(
+    def _run_load(
         self,
         database: System,
-        recorder: Recorder,
-        rng: Random,
-        evidence: Evidence,
-        report: Callable[[str], None],
+        session: Session,
+        progress: Progress,
+        clients: ClientThreads | ClientProcesses,
+        nemesis: Nemesis,
     ) -> None:
-        """Inject and heal each fault once, however short the run, unless a heal command fails."""
-        for fault in self.faults:
-            if isinstance(fault, str):
-                evidence.faults[fault].append(inject(fault, database, recorder, rng))
-                continue
+        """Inject rounds of faults until the time is up, or until the system does not recover."""
+        deadline = monotonic() + self.seconds
+        if not database.has_leader:  # its first election may only be slow
+            wait_until(
+                lambda: progress.done > 0 or bool(clients.failure) or not nemesis.can_continue,
+                get_start_timeout(),
+            )
+            database.has_leader = database.leader() is not None
+        try:
+            self._wait_for_first_success(progress, clients)
+        except DscheckError:
+            if nemesis.can_continue:  # otherwise a node has crashed, which is a finding
+                raise
+        while not clients.failure and nemesis.can_continue:
+            sleep(min(max(deadline - monotonic(), 0.0), _FAULT_INTERVAL_SECONDS))
+            nemesis.inject_each_fault(clients)
+            if monotonic() > deadline:
+                break
             try:
-                evidence.faults[fault.name].append(fault.strike(database, recorder, rng, report))
-            except HealError as error:
-                evidence.faults[fault.name].append(False)
-                evidence.failed_heal = str(error)
-                return
+                self.workload.fill(session)
+            except session.errors:  # retried in the next round
+                session.close()
 
     def _wait_for_first_success(self, progress: Progress, clients: ClientThreads | ClientProcesses) -> None:
         """Wait for a successful step, so that faults hit a working system. Raises DscheckError on timeout."""
@@ -273,48 +295,22 @@ class Run:
             problem = f"{self.database.name} completed no operation within {_CLIENT_TIMEOUT_SECONDS:.0f} s"
             raise DscheckError(f"{problem}: {self._redact(progress.last_error) or 'no reply was received'}")
 
-    def _run_steps(self, stop_event: Event, client: Client) -> None:
+    def _run_steps(self, stop_event: Event, client: Client, router: Router) -> None:
         """Run workload steps until stopped. Failed operations are recorded and do not end the client."""
         pause = 0.0
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
-        while not stop_event.wait(pause) or _pause_in_overtime(client.progress, pause):
+        while not stop_event.wait(pause):
             pause = client.random.expovariate(self.rate / self.clients) if self.rate else 0.0
+            if (session := router.choose_session()) is not client.session:
+                client = replace(client, session=session)
             try:
                 self.workload.act(client)
                 client.progress.done += 1
             except expected_errors as error:
-                _recover(client, error)
-                if not client.session.is_open:
+                client.handle_error(error)
+                router.handle(error)
+                if not session.is_open:
                     pause = max(pause, _RECONNECT_SECONDS)
-
-    def _run_final_read(self, client: Client) -> bool:
-        """Retry the final read until it completes or times out, and return whether it completed."""
-        expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
-
-        def try_final_read() -> bool:
-            try:
-                self.workload.finish(client)
-            except expected_errors as error:
-                _recover(client, error)
-                return False
-            return True
-
-        return wait_until(try_final_read, _RECOVERY_TIMEOUT_SECONDS)
-
-
-def _pause_in_overtime(progress: Progress, pause: float) -> bool:
-    """If the run is in overtime, sleep for `pause`. Return whether it is still in overtime."""
-    if progress.is_overtime:
-        sleep(max(0.0, min(pause, progress.overtime_ends - monotonic())))
-    return progress.is_overtime
-
-
-def _recover(client: Client, error: BaseException) -> None:
-    """Prepare a client for its next call after an error. Raises DscheckError if no retry can succeed."""
-    raise_if_invalid(error)
-    client.progress.last_error = summarize_error(error)
-    if not isinstance(error, NoEffect):
-        client.session.close()
 
 
 @contextmanager

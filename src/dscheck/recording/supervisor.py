@@ -6,7 +6,8 @@ Elsewhere it kills the server's process group.
 
 Protocol, in lines of JSON: it reads what to start from standard input. It writes `{"pid": ...}` or
 `{"error": ...}` to standard output, and `{"status": ...}` when that process exits. The server writes to the
-supervisor's standard error. SIGTERM makes it kill the tree and exit.
+supervisor's standard error. SIGTERM makes it kill the tree and exit. It exits with the server's status, as a
+shell reports it.
 """
 
 from __future__ import annotations
@@ -89,7 +90,7 @@ def _kill_tree(server: subprocess.Popen[bytes]) -> None:
         select([], [], [], 0.005)
 
 
-def _supervise(request: dict[str, Any]) -> None:
+def _supervise(request: dict[str, Any]) -> int:
     signals, wakeup = os.pipe()
     os.set_blocking(wakeup, False)
     signal.set_wakeup_fd(wakeup)
@@ -108,7 +109,7 @@ def _supervise(request: dict[str, Any]) -> None:
         )
     except OSError as error:
         _report(error=[error.errno, error.strerror, error.filename])
-        return
+        return 1
     try:
         _report(pid=server.pid)
         # A launcher that exits with 0 may have left a daemon: that is the server from then on.
@@ -117,7 +118,9 @@ def _supervise(request: dict[str, Any]) -> None:
                 break
     finally:
         _kill_tree(server)
+    status = server.returncode or 0
+    return 128 - status if status < 0 else status
 
 
 if __name__ == "__main__" and (line := sys.stdin.buffer.readline()):
-    _supervise(json.loads(line))
+    sys.exit(_supervise(json.loads(line)))

@@ -2,7 +2,7 @@
 
 The anomalies are named as in Jepsen's kafka workload. Only certain anomalies are reported: a record that was
 never polled is lost only if a consumer polled the records on both sides of it, or another record at its
-offset.
+offset. Any record is lost if the final reads of the whole log lack it.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ import numpy as np
 
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.consistency.deliveries import transactions
+from dscheck.consistency.deliveries.final_polls import compare_final_polls
 from dscheck.consistency.deliveries.records import LogRecord, date_assignments, extract_records, mark_polls
 from dscheck.consistency.level_result import Anomaly, Edge, Witness
 from dscheck.consistency.operation_formatting import format_transaction, format_value
@@ -159,7 +160,18 @@ class LogChecker:
             for send in index.find_between(before, after):
                 passed_by.setdefault(send, after)
         lost = (self._report_lost(send, poll) for send, poll in passed_by.items())
-        return self._summarise([*lost, *self._find_torn_writes()])
+        final = compare_final_polls(self._history, self._acknowledged, self._polled)
+        gone = (self._report_gone(send, row) for send, row in final.lost.items() if send not in passed_by)
+        finding = self._summarise([*lost, *gone, *self._find_torn_writes()])
+        if final.lagging and not finding.anomalies and not finding.doubt:
+            sentence = self._report_gone(*next(iter(final.lagging.items()))).sentence
+            return Finding(doubt=f"{sentence}; another final read has it, so a replica is behind")
+        return finding
+
+    def _report_gone(self, send: LogRecord, row: int) -> _Occurrence:
+        reader = format_transaction(self._history, row)
+        sentence = f"{self._format_send(send)}, but the final read of {reader} reached the end without it"
+        return _Occurrence("lost-write", sentence, (send, send._replace(row=row)))
 
     def find_overtaken(self) -> Finding:
         """Find acknowledged records that no poll returned, although polls reached their offsets."""

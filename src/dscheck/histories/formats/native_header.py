@@ -15,6 +15,7 @@ from dscheck.histories.files import read_chunks
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native_writing import VERSION
+from dscheck.histories.metadata import NODE_FAILURES
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredReadings, StoredSuspect
 
 DATATYPES: Final = (
@@ -43,6 +44,8 @@ _HINTS: Final = (
     *("total", "negative_balances", "partial", "notes", "account", "suspects", "readings"),
     "values_as_arguments",
     "permits",
+    "whole_final_polls",
+    NODE_FAILURES,
 )
 """The known keys of `hints`. `order` applies to priority queues, `capacity` and `rate` to rate limiters."""
 _MAX_HEADER_BYTES: Final = 1 << 24
@@ -66,7 +69,15 @@ def read_header(path: Path) -> dict[str, Any]:
             raise HistoryError(
                 f"the header field {name} cannot be {json.dumps(value):.40}", file=path, line=1
             )
+    failures = fields.get("hints", {}).get(NODE_FAILURES, [])
+    if not isinstance(failures, list) or not all(map(_is_node_failure, failures)):
+        problem = f"the hint {NODE_FAILURES} must be a list of [sentence, log]"
+        raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
     return fields
+
+
+def _is_node_failure(entry: Any) -> bool:
+    return isinstance(entry, list) and list(map(type, entry)) == [str, str]
 
 
 def parse_stored_account(fields: dict[str, Any], path: Path) -> Account:

@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 import json
+import re
 import socket
 from abc import abstractmethod
 from collections.abc import Sequence
 from contextlib import closing, suppress
-from typing import Any, ClassVar
+from functools import partial
+from typing import Any, ClassVar, Final
 
 from dscheck.common import aliases
-from dscheck.recording.processes import Server, find_free_port
+from dscheck.recording.processes import Server, find_free_port, wait_until
 from dscheck.recording.systems.consumer import Consumer
-from dscheck.recording.systems.system import NoEffect, System, open_connection
+from dscheck.recording.systems.system import NoEffect, NotLeader, System, open_connection
+
+_NOT_LEADER: Final = re.compile("leader|primary|master|follower|redirect", re.IGNORECASE)
+"""A word in a refusal that makes the client try another node."""
+_ELECTIONS_AT_START: Final = 3
+"""A system that has no single leader after the time of this many elections is taken to have none."""
 
 
 class JsonLinesSystem(System):
@@ -47,24 +54,35 @@ class JsonLinesSystem(System):
             self.servers.append(Server(command, self.folder / f"node-{node + 1}.log", host=host))
         self.launch()
 
+    def launch(self) -> None:
+        """Start all nodes, and find out whether they elect a single leader."""
+        self.restart(range(len(self.servers)))
+        if self.has_leader:
+            wait_until(self._has_settled_leadership, _ELECTIONS_AT_START * self.election_seconds)
+            self.has_leader = self.leader() is not None
+        for node, server in enumerate(self.servers):
+            server.wait_until(partial(self.answers, node), f"node {node + 1} to respond")
+
+    def _has_settled_leadership(self) -> bool:
+        return self.leader() is not None or all(self._poll_leadership())
+
     def session(self, client: int = 0) -> JsonLinesSession:
         return JsonLinesSession(self, client % len(self.clients))
 
     def version(self) -> str:
         return self.name
 
+    def _query_leadership(self, node: int) -> bool | None:
+        """Return whether a node is the leader, or None if it does not respond."""
+        with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
+            return bool(session.run("leads"))
+        return None
+
     def _poll_leadership(self) -> list[bool | None]:
-        """Return, for each node, whether it is the leader, or None if it does not respond."""
-
-        def query(node: int) -> bool | None:
-            with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
-                return bool(session.run("leads"))
-            return None
-
-        return [query(node) for node in range(len(self.clients))]
+        return [self._query_leadership(node) for node in range(len(self.clients))]
 
     def answers(self, node: int = 0) -> bool:
-        return self._poll_leadership()[node] is not None
+        return self._query_leadership(node) is not None
 
     def leader(self) -> int | None:
         replies = self._poll_leadership()
@@ -93,10 +111,22 @@ class JsonLinesSession(Consumer):
         match json.loads(self._reader.readline()):
             case {"ok": result}:
                 return result
+            case {"no": reason, "leader": leader}:
+                raise NotLeader(str(reason), self._find_node(leader))
+            case {"no": reason} if _NOT_LEADER.search(str(reason)):
+                raise NotLeader(str(reason))
             case {"no": reason}:
                 raise NoEffect(str(reason))
             case other:
                 raise ValueError(f"unexpected reply from a node: {other!r}")
+
+    def _find_node(self, name: object) -> int | None:
+        """Return the node that a redirect names, by its index or by one of its addresses."""
+        system = self._system
+        for node, addresses in enumerate(zip(system.clients, system.peers, system.listens, strict=True)):
+            if name in (node, *addresses):
+                return node
+        return None
 
     def close(self) -> None:
         if self._socket is not None:

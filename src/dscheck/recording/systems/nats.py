@@ -62,8 +62,8 @@ class Nats(System):
             command = [str(nats), "--jetstream", *(f"--{key}={value}" for key, value in options.items())]
             self.servers.append(Server(command, self.folder / f"{name}.log", host=host))
         self.restart(range(len(hosts)))
-        self.servers[0].wait_until(self._try_create_stream)
-        self.servers[0].wait_until(lambda: self.leader() is not None)
+        self.servers[0].wait_until(self._try_create_stream, "the stream to be created")
+        self.servers[0].wait_until(lambda: self.leader() is not None, "the stream to have a leader")
 
     def _try_create_stream(self) -> bool:
         """Return whether the stream could be created, which requires that the cluster has formed."""

@@ -33,6 +33,19 @@ class NoEffect(Exception):  # noqa: N818 - an expected outcome, not an error
     """A definite failure: the operation was never sent, or the system rejected it, so it had no effect."""
 
 
+class NotLeader(NoEffect):
+    """A definite failure, because this node does not serve the request. The client tries another node.
+
+    Args:
+        reason: The node's reply.
+        leader: The index of the node that it redirects to, if any.
+    """
+
+    def __init__(self, reason: str = "not the leader", leader: int | None = None) -> None:
+        super().__init__(reason)
+        self.leader = leader
+
+
 def open_connection(host: Host, address: str, port: int) -> socket.socket:
     """Open a TCP connection that network faults can affect.
 
@@ -72,7 +85,8 @@ _ADDED_TO_SYSTEM: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("default_workload", "schema_name"), str),
     **dict.fromkeys(("identify", "find_server"), aliases.METHOD),
     "consistency_names": Mapping,
-    "election_seconds": int | float,
+    "has_leader": bool,
+    **dict.fromkeys(("election_seconds", "settle_seconds"), int | float),
     "server_program": Program | None,
 }
 _ADDED_TO_SESSION: Final = {"key_prefix": str, "table_prefix": str, "run_qualified": aliases.METHOD}
@@ -97,6 +111,10 @@ class System(ABC, metaclass=aliases.Overridable):
     """The supported numbers of nodes. The first is the default."""
     election_seconds: ClassVar[float] = 2.0
     """The time that a cluster needs to replace a lost leader, and so the duration of each fault."""
+    settle_seconds: ClassVar[float] = 1.0
+    """The time in which all replicas of a healthy, idle cluster catch up. The final reads wait for it."""
+    has_leader: bool = True
+    """Whether a healthy system has exactly one leader. If not, a random node takes its place in faults."""
     advertises: ClassVar[bool] = False
     """Whether a node can advertise an address other than the one it listens on, as proxies require."""
     supports_clock_skew: ClassVar[bool] = False
@@ -237,7 +255,7 @@ class System(ABC, metaclass=aliases.Overridable):
 
     @abstractmethod
     def session(self, client: int = 0) -> Session:
-        """Return a session for a client. In a cluster, the client's number determines its node."""
+        """Return a session for a client. In a cluster, its node is `client` modulo the number of nodes."""
 
     @abstractmethod
     def version(self) -> str:
@@ -249,7 +267,7 @@ class System(ABC, metaclass=aliases.Overridable):
 
     def leader(self) -> int | None:
         """Return the node that all others follow, or None while any node is down or disagrees."""
-        return 0 if self.answers() else None
+        return 0 if self.has_leader and self.answers() else None
 
     def promote(self, node: int) -> None:
         """Make a replica the leader, as an operator would."""
@@ -258,14 +276,15 @@ class System(ABC, metaclass=aliases.Overridable):
     def launch(self) -> None:
         """Start all servers, and wait until there is a leader. Raises DscheckError on failure."""
         self.restart(range(len(self.servers)))
-        self.servers[0].wait_until(lambda: self.leader() is not None)
+        if self.has_leader:
+            self.servers[0].wait_until(lambda: self.leader() is not None, "the nodes to agree on one leader")
 
     def restart(self, nodes: Sequence[int] = (0,)) -> None:
         """Start or restart these nodes, and wait until they respond. Raises DscheckError on failure."""
         for node in nodes:
             self.servers[node].start()
         for node in nodes:
-            self.servers[node].wait_until(partial(self.answers, node))
+            self.servers[node].wait_until(partial(self.answers, node), f"node {node + 1} to respond")
 
     def stop(self) -> None:
         """Kill the servers that dscheck started. Their data is discarded."""

@@ -26,9 +26,7 @@ class Bank(Workload):
 
     def act(self, client: Client) -> None:
         if client.random.random() < 0.5:
-            with client.call("read") as call:
-                rows = client.session.run_qualified("SELECT id, balance FROM @.accounts")
-                call.result = {str(account): balance for account, balance in rows}
+            _read_balances(client)
             return
         source, target = client.random.sample(range(_ACCOUNT_COUNT), 2)
         amount = client.random.randint(1, 5)
@@ -43,3 +41,12 @@ class Bank(Workload):
                 client.session.run_qualified(
                     "UPDATE @.accounts SET balance = ? WHERE id = ?", balance + change, account
                 )
+
+    def finish(self, client: Client) -> None:
+        _read_balances(client)
+
+
+def _read_balances(client: Client) -> None:
+    with client.call("read") as call:
+        rows = client.session.run_qualified("SELECT id, balance FROM @.accounts")
+        call.result = {str(account): balance for account, balance in rows}

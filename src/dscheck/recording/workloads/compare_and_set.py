@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.final_reads import RegisterCalls
+from dscheck.recording.workloads.workload import Client
 
 
-class CompareAndSet(Workload):
+class CompareAndSet(RegisterCalls):
     """Reads, writes and compare-and-sets. Of two clients that saw the same value, only one may replace it."""
 
     needs = "registers"

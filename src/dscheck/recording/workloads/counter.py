@@ -15,8 +15,15 @@ class Counter(Workload):
 
     def act(self, client: Client) -> None:
         if client.random.random() < 0.3:
-            with client.call("read") as call:
-                call.result = client.session.read(0)
+            _read_counter(client)
             return
         with client.call("inc", 1):
             client.session.increment(0)
+
+    def finish(self, client: Client) -> None:
+        _read_counter(client)
+
+
+def _read_counter(client: Client) -> None:
+    with client.call("read") as call:
+        call.result = client.session.read(0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from time import monotonic, sleep
 from typing import ClassVar, Final
 
@@ -15,6 +16,10 @@ _SERVER_RELEASE: Final = "release on the server"
 """Counted separately, because the history shows every release as ok."""
 
 
+class _LeaseRefused(NoEffect):
+    """The system replied, but the client does not hold the lease."""
+
+
 class Lease(Workload):
     """Clients acquire a lease, and release it long before it expires according to their own clock.
 
@@ -26,13 +31,21 @@ class Lease(Workload):
     header: ClassVar = {"datatype": "mutex"}
 
     def act(self, client: Client) -> None:
-        key, name, start_time = self.key(client, uses=50), client.next(), monotonic()
+        self._hold_lease(client, self.key(client, uses=50))
+
+    def finish(self, client: Client) -> None:
+        """Request one more lease. Every holder has released its own, so there is nothing else to read."""
+        with suppress(_LeaseRefused):
+            self._hold_lease(client, self.key(client, uses=50))
+
+    def _hold_lease(self, client: Client, key: int) -> None:
+        name, start_time = client.next(), monotonic()
         with client.call("acquire", key=key):
             if (
                 not client.session.lend(key, name, _LEASE_SECONDS)
                 or monotonic() > start_time + _LEASE_SECONDS / 2
             ):
-                raise NoEffect("the lease is held by another client, or was granted too late")
+                raise _LeaseRefused("the lease is held by another client, or was granted too late")
         sleep(client.random.uniform(0, _MAX_HOLD_SECONDS))
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
         with client.call("release", key=key):

@@ -23,13 +23,23 @@ class Lock(Workload):
             client.memory.clear()
             return
         key = self.key(client, uses=20)
+        if token := self._try_acquire(client, key):
+            client.memory[key] = token
+
+    def finish(self, client: Client) -> None:
+        """Try to acquire every lock, which shows whether it is held, and its last token."""
+        for [key] in self._resume_keys(client):
+            self._try_acquire(client, key)
+
+    def _try_acquire(self, client: Client, key: int) -> int:
+        """Return the fencing token, or False if the lock is held."""
         with client.call("acquire", key=key) as call:
             [[last_token]] = client.session.run_qualified("SELECT token FROM @.locks WHERE id = ?", key)
             call.result = (
                 self._compare_and_set(client, key, (0, last_token), (1, last_token + 1)) and last_token + 1
             )
-        if call.result:
-            client.memory[key] = call.result
+        result: int = call.result
+        return result
 
     def _compare_and_set(self, client: Client, key: int, old: tuple[int, int], new: tuple[int, int]) -> bool:
         """Replace a lock's (held, token) pair if it equals `old`, and return whether it did."""

@@ -11,7 +11,7 @@ class Log(Workload):
     """Sends and polls. Every record must get a unique offset, and no consumer may skip one."""
 
     needs = "log"
-    header: ClassVar = {"datatype": "log"}
+    header: ClassVar = {"datatype": "log", "hints": {"whole_final_polls": True}}
 
     def act(self, client: Client) -> None:
         if client.random.random() < 0.5:
@@ -22,9 +22,15 @@ class Log(Workload):
             call.result = client.session.send(value)
 
     def finish(self, client: Client) -> None:
-        """Read to the end."""
-        while self._poll(client):
-            pass
+        """Read the whole log."""
+        if client.memory.pop("has new process", False):
+            client.memory.clear()  # the polls of one process must cover the whole log
+        try:
+            while self._poll(client):
+                pass
+        except client.session.errors:
+            client.memory["has new process"] = True
+            raise
 
     def _poll(self, client: Client) -> bool:
         """Poll from the client's last offset, and return whether there were any records."""

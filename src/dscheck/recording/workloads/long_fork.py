@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.final_reads import RegisterTransactions
+from dscheck.recording.workloads.workload import Client
 
 
-class LongFork(Workload):
+class LongFork(RegisterTransactions):
     """Detects a long fork: one reader sees only the first write, and another sees only the second."""
 
     def act(self, client: Client) -> None:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.final_reads import RegisterTransactions
+from dscheck.recording.workloads.workload import Client
 
 
-class LostUpdate(Workload):
+class LostUpdate(RegisterTransactions):
     """Detects a lost update: two transactions read the same value, and both overwrite it."""
 
     def act(self, client: Client) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from dscheck.histories.recorder import Transaction
+from dscheck.recording.workloads.final_reads import KEYS_PER_TRANSACTION
 from dscheck.recording.workloads.workload import Client, Workload
 
 _SEATS_PER_GROUP: Final = 4
@@ -19,15 +21,25 @@ class Phantom(Workload):
         seats = range(first, first + _SEATS_PER_GROUP)
         with client.transaction() as transaction:
             for attempt in range(2):
-                taken = dict(
-                    client.session.run_qualified(
-                        "SELECT id, value FROM @.seats WHERE id BETWEEN ? AND ?", seats[0], seats[-1]
-                    )
-                )
-                for seat in seats:
-                    transaction.read(seat, taken.get(seat))
+                taken = _query_seats(client, transaction, seats)
                 if attempt == 0 and not taken and client.random.random() < 0.5:
                     seat, value = client.random.choice(seats), client.next()
                     transaction.write(seat, value)
                     client.session.run_qualified("INSERT INTO @.seats VALUES (?, ?)", seat, value)
                     return
+
+    def finish(self, client: Client) -> None:
+        """Read every seat."""
+        for groups in self._resume_keys(client, KEYS_PER_TRANSACTION):
+            with client.transaction(only_reads=True) as transaction:
+                seats = range(groups.start * _SEATS_PER_GROUP, groups.stop * _SEATS_PER_GROUP)
+                _query_seats(client, transaction, seats)
+
+
+def _query_seats(client: Client, transaction: Transaction, seats: range) -> dict[int, int]:
+    """Read a range of seats, and return the values of those that are taken."""
+    query = "SELECT id, value FROM @.seats WHERE id BETWEEN ? AND ?"
+    taken = dict(client.session.run_qualified(query, seats[0], seats[-1]))
+    for seat in seats:
+        transaction.read(seat, taken.get(seat))
+    return taken

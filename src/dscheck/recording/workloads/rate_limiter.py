@@ -31,7 +31,15 @@ class RateLimiter(Workload):
     }
 
     def act(self, client: Client) -> None:
-        key, now = self.key(client, uses=30), monotonic_ns() // _TICK_NS * _TICK_NS
+        self._request_token(client, self.key(client, uses=30))
+
+    def finish(self, client: Client) -> None:
+        """Request a token from every bucket, which is the only way to observe it."""
+        for [key] in self._resume_keys(client):
+            self._request_token(client, key)
+
+    def _request_token(self, client: Client, key: int) -> None:
+        now = monotonic_ns() // _TICK_NS * _TICK_NS
         with client.call("allow", now, key=key) as call:
             [[tokens, latest]] = client.session.run_qualified(
                 "SELECT tokens, moment FROM @.buckets WHERE id = ?", key

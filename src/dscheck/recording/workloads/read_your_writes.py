@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.final_reads import RegisterCalls
+from dscheck.recording.workloads.workload import Client
 
 
-class ReadYourWrites(Workload):
+class ReadYourWrites(RegisterCalls):
     """Detects stale reads when the new connection leads to a lagging replica."""
 
     needs = "registers"

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.final_reads import RegisterTransactions
+from dscheck.recording.workloads.workload import Client
 
 
-class Registers(Workload):
+class Registers(RegisterTransactions):
     """Transactions with reads and blind writes of registers."""
 
     def act(self, client: Client) -> None:

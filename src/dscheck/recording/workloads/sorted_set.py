@@ -24,9 +24,7 @@ class SortedSet(Workload):
         )
         match client.random.choices(["zincrby", "zrange", "zrem"], [6, 3, 1]):
             case ["zrange"]:
-                with client.call("zrange", (0, -1), key=board) as call:
-                    rows = run("SELECT member FROM @.scores WHERE board = ? ORDER BY score, member", board)
-                    call.result = [name for (name,) in rows]
+                _read_board(client, board)
             case ["zrem"]:
                 with client.call("zrem", member, key=board) as call:
                     call.result = len(self._read_score(client, board, member))
@@ -40,7 +38,18 @@ class SortedSet(Workload):
                     insert = "INSERT INTO @.scores (score, board, member) VALUES (?, ?, ?)"
                     run(update if old_scores else insert, call.result, board, member)
 
+    def finish(self, client: Client) -> None:
+        """Read every board."""
+        for [board] in self._resume_keys(client):
+            _read_board(client, board)
+
     def _read_score(self, client: Client, board: int, member: str) -> list[int]:
         """Return a list with the member's score, or an empty list if it is not on the board."""
         query = "SELECT score FROM @.scores WHERE board = ? AND member = ?"
         return [score for (score,) in client.session.run_qualified(query, board, member)]
+
+
+def _read_board(client: Client, board: int) -> None:
+    query = "SELECT member FROM @.scores WHERE board = ? ORDER BY score, member"
+    with client.call("zrange", (0, -1), key=board) as call:
+        call.result = [name for (name,) in client.session.run_qualified(query, board)]

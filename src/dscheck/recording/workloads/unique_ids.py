@@ -16,3 +16,7 @@ class UniqueIds(Workload):
     def act(self, client: Client) -> None:
         with client.call("generate") as call:
             call.result = client.session.increment(0)
+
+    def finish(self, client: Client) -> None:
+        """Take one more id. If the counter has lost increments, it is a duplicate."""
+        self.act(client)

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from ctypes import Structure, c_double, c_int64, c_wchar, sizeof
+from ctypes import Structure, c_int64, c_wchar, sizeof
 from dataclasses import dataclass, field
 from mmap import mmap
 from random import Random
-from time import monotonic
 from typing import Any, ClassVar, Final, TypeVar, cast
 
 from dscheck.common import aliases
 from dscheck.histories.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
-from dscheck.recording.systems.system import Session
+from dscheck.recording.systems.invalid import raise_if_invalid
+from dscheck.recording.systems.system import NoEffect, Session
 from dscheck.specifications.meanings import list_names
 
 _FILL_BATCH_ROWS: Final = 4_000
@@ -24,6 +24,8 @@ _READ_ONLY_FUNCTIONS: Final = list_names(
     lambda one: one.may_find_nothing and not one.takes_element, synonyms=False
 )
 """They write nothing to the database: the position of a log's consumer is kept by the client."""
+_FINAL_FUNCTIONS: Final = (*_READ_ONLY_FUNCTIONS, "dequeue", "zrange")
+"""The functions that can be marked as final reads."""
 _STEP_NAMES: Final = {"r": "read", "w": "write"}
 _CType = TypeVar("_CType", bound=c_int64 | Structure)
 
@@ -43,18 +45,17 @@ class Progress(Structure):
         ("done", c_int64),
         ("_last_error", c_wchar * _MAX_ERROR_CHARS),
         ("attempts", Attempts),
-        ("overtime_ends", c_double),
+        ("successes", c_int64),
     )
     done: int
     """The approximate number of completed steps. It is updated without a lock."""
     attempts: Attempts
-    overtime_ends: float
-    """The `monotonic` time until which clients continue after the run if an operation never succeeded."""
+    successes: int
+    """The approximate number of successful operations."""
 
-    @property
-    def is_overtime(self) -> bool:
-        """Whether clients continue past the end. In a short run, a few conflicts alone prove nothing."""
-        return monotonic() < self.overtime_ends and bool(self.attempts.never_succeeded())
+    def count_successes(self) -> int:
+        """Return a number that rises with each success: of steps, if a workload bypasses `Client`."""
+        return self.successes or self.done
 
     @property
     def last_error(self) -> str:
@@ -80,6 +81,8 @@ class Client:
     numbers: Iterator[int]
     memory: dict[Any, Any] = field(default_factory=dict)
     """State that the workload keeps for this client between steps."""
+    is_final: bool = False
+    """Whether its reads are marked as final: the system has healed and settled."""
 
     def next(self) -> int:
         """Return a number that is unique across all clients of the run."""
@@ -97,6 +100,7 @@ class Client:
         """
         context = self.session.reading if only_reads else self.session.transaction
         transaction = self.recorder.transaction()
+        transaction.annotate("final", self.is_final and only_reads)
         try:
             with transaction, context():
                 yield transaction
@@ -119,17 +123,27 @@ class Client:
         """
         context = self.session.reading if function in _READ_ONLY_FUNCTIONS else self.session.transaction
         try:
-            with self.recorder.call(function, argument, key=key) as call, context():
+            call = self.recorder.call(function, argument, key=key)
+            call.annotate("final", self.is_final and function in _FINAL_FUNCTIONS)
+            with call, context():
                 yield call
         except Exception as error:
             self.progress.attempts.record_failure([str(function)], summarize_error(error))
             raise
         self._record_outcome([str(function)], call)
 
+    def handle_error(self, error: BaseException) -> None:
+        """Prepare for the next call after an error. Raises DscheckError if no retry can succeed."""
+        raise_if_invalid(error)
+        self.progress.last_error = summarize_error(error)
+        if not isinstance(error, NoEffect):
+            self.session.close()
+
     def _record_outcome(self, kinds: list[str], call: Call) -> None:
         """Record the outcome of a call that raised nothing. The workload may have set it explicitly."""
         if call.outcome == "ok":
             self.progress.attempts.record_success(kinds)
+            self.progress.successes += 1
         else:
             self.progress.attempts.record_failure(kinds, "")
 
@@ -205,7 +219,17 @@ class Workload(ABC, metaclass=aliases.Overridable):
         """Perform one step. Errors from the system may propagate; `client` records them."""
 
     def finish(self, client: Client) -> None:
-        """Perform the final read, after all other clients have stopped, so that lost data is noticed."""
+        """Read everything, so that lost data is noticed.
+
+        It runs once for each node after all other clients have stopped, and again after an error.
+        """
+
+    def _resume_keys(self, client: Client, batch: int = 1) -> Iterator[range]:
+        """Yield all keys that were in use, in batches. After an error, go on with the batch that failed."""
+        end = self._key_limit.value + self._key_limit.value % 2  # some workloads use pairs of keys
+        for first in range(client.memory.get("next key", 0), end, batch):
+            yield range(first, min(first + batch, end))
+            client.memory["next key"] = first + batch
 
     def steps(self, client: Client) -> list[bool]:
         """Generate the shape of a transaction: True for each read and False for each write."""
@@ -214,6 +238,22 @@ class Workload(ABC, metaclass=aliases.Overridable):
     def key(self, client: Client, uses: int) -> int:
         """Choose one of the active keys. The oldest is replaced by a new key after every `uses` steps."""
         oldest = min(client.progress.done // uses, self.__row_count.value - self.keys)
-        self._key_limit.value = oldest + self.keys
+        self._key_limit.value = max(self._key_limit.value, oldest + self.keys)
         [rank] = client.random.choices(range(self.keys), self._weights)
         return oldest + rank
+
+
+def has_final_read(workload: Workload) -> bool:
+    """Return whether the workload's `finish` reads what its `act` writes.
+
+    A built-in `finish` that reads by key does not fit a user's `act`, which may store its data elsewhere.
+    """
+    if not is_built_in(workload.finish):
+        return True
+    module = workload.finish.__module__
+    fits_any_act = module.rpartition(".")[2] in ("elements", "log", "queue")
+    return module != __name__ and (fits_any_act or is_built_in(workload.act))
+
+
+def is_built_in(method: Callable[[Client], None]) -> bool:
+    return str(getattr(method, "__module__", "")).startswith("dscheck.")

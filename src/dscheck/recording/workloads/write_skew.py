@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.recording.workloads.final_reads import RegisterTransactions
+from dscheck.recording.workloads.workload import Client
 
 
-class WriteSkew(Workload):
+class WriteSkew(RegisterTransactions):
     """A transaction reads two registers, and writes one if both are unset. Write skew sets both."""
 
     def act(self, client: Client) -> None:

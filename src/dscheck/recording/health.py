@@ -1,0 +1,49 @@
+"""The state of a system's nodes: which respond, and which have exited or failed to restart."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from dscheck.histories.metadata import NodeFailure
+from dscheck.recording.systems.system import System
+from dscheck.recording.systems.urls import split_nodes
+
+_LOG_LINES: Final = 10
+"""The number of lines that a finding shows from the end of a node's log."""
+_MAX_LINE_CHARS: Final = 300
+
+
+def count_nodes(system: System) -> int:
+    return len(split_nodes(system.url)) if system.url else len(system.network.hosts)
+
+
+def list_silent_nodes(system: System) -> list[int]:
+    """Return the nodes that do not respond."""
+    return [node for node in range(count_nodes(system)) if not system.answers(node)]
+
+
+def is_healthy(system: System) -> bool:
+    """Return whether all nodes respond, and agree on a leader if the system is known to have one."""
+    needs_leader = system.has_leader and not system.url
+    return not list_silent_nodes(system) and (not needs_leader or system.leader() is not None)
+
+
+class NodeMonitor:
+    """Watches the servers that are running when it is created."""
+
+    def __init__(self, system: System) -> None:
+        self._servers = {node: server for node, server in enumerate(system.servers) if server.processes}
+
+    def list_failed_nodes(self) -> list[int]:
+        """Return the nodes that have exited by themselves, or have not come back after a fault."""
+        return [node for node, server in self._servers.items() if server.describe_failure()]
+
+    def list_failures(self, redact: Callable[[str], str]) -> list[NodeFailure]:
+        failures = []
+        for node in self.list_failed_nodes():
+            server = self._servers[node]
+            lines = server.read_log().strip().splitlines()[-_LOG_LINES:]
+            log = "\n".join(redact(line)[:_MAX_LINE_CHARS] for line in lines)
+            failures.append(NodeFailure(f"node {node + 1} {server.describe_failure()}", log))
+        return failures
