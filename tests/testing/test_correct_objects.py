@@ -10,6 +10,7 @@ import queue
 import sys
 import threading
 import time
+import traceback
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -253,9 +254,10 @@ def test_stuck_client_is_reported_and_releases_its_locks(monkeypatch: pytest.Mon
     monkeypatch.setattr("dscheck.testing.concurrency.threads.STUCK_TIMEOUT_SECONDS", 0.2)
     with (
         patch.object(threads, "_build_stuck_error", side_effect=threads._build_stuck_error) as stuck,
-        pytest.raises(DscheckError, match="or a lock created before the test"),
+        pytest.raises(DscheckError, match="or a lock created before the test") as raised,
     ):
         linearizable(Stuck, settings=FEW_EXAMPLES)()
+    assert "Abandoned" not in "".join(traceback.format_exception(raised.value))
     assert stuck.call_count == 1, "a program that is stuck is not shrunk"
     assert HIDDEN[0].acquire()
     HIDDEN[0].release()

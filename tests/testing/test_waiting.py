@@ -152,3 +152,74 @@ FAULTY = {
 @pytest.mark.parametrize("cls", FAULTY)
 def test_bug_around_a_wait_is_found(cls):
     assert "is not linearizable" in assert_fails(cls, **FAULTY[cls])
+
+
+class TimedHandover:
+    """Unless `is_fixed`, a waiter that times out just as it gets the slot never gives it back."""
+
+    def __init__(self, is_fixed):
+        self._lock, self._is_free, self._waiters, self._is_fixed = threading.Lock(), True, [], is_fixed
+
+    def _acquire(self):
+        with self._lock:
+            if self._is_free:
+                self._is_free = False
+                return True
+            self._waiters.append(turn := threading.Event())
+        if turn.wait(timeout=1):
+            return True
+        with self._lock:
+            if turn not in self._waiters:
+                return self._is_fixed
+            self._waiters.remove(turn)
+        return False
+
+    def use(self) -> bool:
+        if not self._acquire():
+            return False
+        time.sleep(0.1)
+        with self._lock:
+            self._is_free = not self._waiters
+            if self._waiters:
+                self._waiters.pop(0).set()
+        return True
+
+
+def test_timeout_beside_a_handover():
+    options = {"first": [[("use",)], [("use",), ("use",)]], "clients": 2, "calls": 2}
+    assert "A timeout expired" in assert_fails(lambda: TimedHandover(False), **options)
+    assert_passes(lambda: TimedHandover(True), schedules=100, **options)
+
+
+class ThreadReporter:
+    def __init__(self):
+        self._counts = {"start": 1}
+        threading.Thread(target=self._report).start()
+
+    def _report(self):
+        for _ in self._counts:
+            pass
+
+    def mark(self, name: str) -> bool:
+        self._counts[name] = 1
+        return True
+
+
+class TaskReporter:
+    def __init__(self):
+        self._counts = {"start": 1}
+
+    async def _report(self):
+        for _ in self._counts:
+            await asyncio.sleep(0)
+
+    async def mark(self, name: str) -> bool:
+        self._counts[name] = 1
+        self._task = asyncio.create_task(self._report())
+        await asyncio.sleep(0)
+        return True
+
+
+@pytest.mark.parametrize("cls", [ThreadReporter, TaskReporter])
+def test_own_work_that_dies_in_a_race_is_a_failure(cls):
+    assert "of the object ended with RuntimeError" in assert_fails(cls)

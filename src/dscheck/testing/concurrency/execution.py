@@ -25,11 +25,24 @@ from dscheck.testing.concurrency.patched_clocks import random_seeds
 from dscheck.testing.concurrency.schedules import Choices
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine, TraceScope
 from dscheck.testing.concurrency.tasks import ScheduledLoop
-from dscheck.testing.concurrency.threads import Abandoned, ThreadScheduler, current_actor, run_traced
+from dscheck.testing.concurrency.threads import Abandoned, ThreadScheduler, current_actor, never, run_traced
 from dscheck.testing.concurrency.virtual_time import PATIENCE, VirtualClock
 
 Order = Sequence[CallRecord]
 """A sequential order of calls."""
+
+
+class RecordedCalls(list[CallRecord]):
+    """The calls of a run in invocation order, and the events beside them."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.own_errors: list[BaseException] = []
+        """The exceptions that ended threads and tasks of the object, and that no code has retrieved."""
+        self.early_timeout: int | None = None
+        """The logical time at which a timeout expired while others could run. A run has at most one."""
+        self.timed_out: list[CallRecord] = []
+        """The calls that began after that, and timed out while nothing could run."""
 
 
 @dataclass
@@ -54,6 +67,10 @@ class Subject:
     own_work: Counter[str] = field(default_factory=Counter)
     """The number of threads and tasks that the object has started and left running."""
     background_errors: dict[type, BaseException] = field(default_factory=dict)
+    sequential_errors: set[type] = field(default_factory=set)
+    """The classes of the exceptions that have ended the object's threads and tasks in sequential runs."""
+    may_time_out_early: bool = False
+    """Whether the schedule may let a timeout expire while others can run."""
     has_waited: bool = False
     """Whether a call has blocked, or let time pass, in a sequential run."""
     work: Work = field(default_factory=Work)
@@ -104,13 +121,20 @@ class Subject:
             run.replay(order)
         return run.operations
 
+    def collect_errors(self, program: Program, order: Order) -> None:
+        """Run calls sequentially and then the object's own work, to extend `sequential_errors`."""
+        run = ProgramRun(self, program)
+        with run.activate():
+            run.scheduler.is_sequential = True
+            run.replay(order)
+            run.finish_own_work()
+
 
 class ProgramRun:
     """One run of a program: the shared instance, its clients and their recorded calls."""
 
     def __init__(self, subject: Subject, program: Program, *, is_discovering: bool = False) -> None:
-        self.operations: list[CallRecord] = []
-        """In invocation order."""
+        self.operations = RecordedCalls()
         self.instance: Any = None
         self.scheduler = ThreadScheduler(subject.scope, VirtualClock(subject.patience))
         self._subject, self._program, self._is_discovering = subject, program, is_discovering
@@ -175,10 +199,35 @@ class ProgramRun:
             subject.own_work["task"] += (
                 len(asyncio.all_tasks(loop).difference(self._tasks)) or loop.has_own_work
             )
-        subject.background_errors |= {type(error): error for error in self.scheduler.background_errors}
+        errors = list(self.scheduler.background_errors)
+        for task in loop.tasks if loop else ():
+            if task.done() and not task.cancelled():
+                is_unretrieved = task._log_traceback  # type: ignore[attr-defined]
+                if (error := task.exception()) and self.scheduler.is_sequential:
+                    subject.sequential_errors.add(type(error))
+                if isinstance(error, Exception) and is_unretrieved:
+                    errors.append(error)
+        if self.scheduler.is_sequential:
+            subject.sequential_errors.update(map(type, errors))
+        self.operations.own_errors = errors
+        subject.background_errors |= {type(error): error for error in errors}
+
+    def finish_own_work(self) -> None:
+        """Run the object's threads and tasks until they have all ended or are blocked forever."""
+        self._run_until(never)
+
+    def _note_timeout(self, actor: str, is_early: bool) -> None:
+        calls = self.operations
+        if is_early:
+            calls.early_timeout, self.scheduler.may_time_out_early = next(self._events), False
+        elif calls.early_timeout is not None:
+            later = (call for call in calls if call.invoked > calls.early_timeout and call.completed is None)
+            calls.timed_out += [call for call in later if actor == f"client {call.client + 1}"]
 
     def run_clients(self) -> None:
         """Run all clients until they have ended or are blocked forever."""
+        self.scheduler.may_time_out_early = self._subject.may_time_out_early
+        self.scheduler.on_timeout = self._note_timeout
         for number in range(len(self._program)):
             token = current_actor.set(f"client {number + 1}")  # names its first step for the scheduler
             self._start(partial(self._run_client, number))

@@ -20,7 +20,7 @@ from dscheck.histories.parameters import Parameters
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.specification import Specification
-from dscheck.testing.concurrency.execution import Order, Subject
+from dscheck.testing.concurrency.execution import Order, RecordedCalls, Subject
 from dscheck.testing.concurrency.linearization import Criterion, OrderSearch, reproduces
 from dscheck.testing.concurrency.operations import (
     ENTER,
@@ -29,8 +29,10 @@ from dscheck.testing.concurrency.operations import (
     CallRecord,
     Program,
     are_equivalent,
+    format_call,
     split_call,
 )
+from dscheck.testing.concurrency.own_errors import find_error_of_race
 from dscheck.testing.concurrency.reporting import format_sequential_results
 from dscheck.testing.concurrency.schedules import Choices, Schedule
 from dscheck.testing.concurrency.waiting import SearchLimitError, WaitingSearch
@@ -75,8 +77,56 @@ class SequentialOracle:
         self._last_matches: dict[_OrderKey, Schedule] = {}
         self._remaining_variants = 0
         self._waiting = WaitingSearch(subject, program, level)
+        subject.may_time_out_early = True  # a specification cannot explain such runs
 
     def __call__(self, operations: Sequence[CallRecord]) -> Violation | None:
+        if not isinstance(operations, RecordedCalls):
+            return self._check_results(operations)
+        if operations.early_timeout is not None:
+            return self._check_progress(operations)
+        if violation := self._check_results(operations):
+            return violation
+        if error := find_error_of_race(self._subject, self._program, self._level, operations):
+            text = f"A thread or task of the object ended with {error!r}. In sequential runs, none does."
+            return self._build_violation(operations, [text])
+        return None
+
+    def _build_violation(self, operations: Sequence[CallRecord], lines: Sequence[str]) -> Violation:
+        return Violation(
+            "\n".join(lines), partial(_build_verification, self._subject, operations, self._level, lines)
+        )
+
+    def _check_progress(self, operations: RecordedCalls) -> Violation | None:
+        """Check a run with an early timeout, whose results no sequential run need have.
+
+        It is a violation only if calls then block or time out, and no sequence of the others leads to that.
+        """
+        stuck = [call for call in operations if call.completed is None or call in operations.timed_out]
+        if not stuck or self._subject.own_work.total():
+            return None
+        limit = len(self._replays) + _MAX_VARIANTS
+
+        def replay(order: Order, _: Order) -> Sequence[CallRecord]:
+            if len(self._replays) > limit:
+                raise SearchLimitError
+            return self._replay(order, ())
+
+        for call in stuck:
+            ended = (one for one in operations if one is not call and one.completed is not None)
+            optional = [replace(one, was_cancelled=True, end_time=one.start_time) for one in ended]
+            try:
+                if OrderSearch([*optional, call], self._level, replay).order is not None:
+                    return None
+            except SearchLimitError:
+                self.undecided += 1
+                return None
+        text = (
+            f"A timeout expired while other clients could run. Then {format_call(stuck[0].call)} "
+            "waited in vain, which it does in no sequential run."
+        )
+        return self._build_violation(operations, [text])
+
+    def _check_results(self, operations: Sequence[CallRecord]) -> Violation | None:
         subject, level = self._subject, self._level
         search = OrderSearch(operations, level, self._replay)
         if search.order is not None:
@@ -99,10 +149,7 @@ class SequentialOracle:
                 return None
         for dead_end in search.dead_ends:
             require_deterministic(dead_end, subject.run_sequentially(self._program, dead_end))
-        explanation = format_sequential_results(search.dead_ends)
-        return Violation(
-            "\n".join(explanation), partial(_build_verification, subject, operations, level, explanation)
-        )
+        return self._build_violation(operations, format_sequential_results(search.dead_ends))
 
     def _replay(self, order: Order, remaining: Order) -> Sequence[CallRecord]:
         """Replay an order in which the object's own work settles before each call."""

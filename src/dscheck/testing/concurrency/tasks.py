@@ -50,6 +50,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         """Whether to look for new packages even if no other thread needs scheduling points."""
         self.has_own_work = False
         """Whether the object has used the loop outside of a call."""
+        self.tasks: list[asyncio.Task[Any]] = []
+        """Every task that was created."""
         self.held_tasks: list[asyncio.Task[Any]] = []
         """The clients that a reference run has parked. They do not run, even if they are woken."""
         self._timers: list[asyncio.TimerHandle] = []
@@ -61,6 +63,10 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
     def time(self) -> float:
         return MONOTONIC_ORIGIN + self.scheduler.clock.now
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:  # type: ignore[override]
+        self.tasks.append(super().create_task(coro, **options))
+        return self.tasks[-1]
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
         if self._thread_id not in (None, get_ident()):
@@ -84,7 +90,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         )
 
     def call_exception_handler(self, context: Any) -> None:
-        """Ignore exceptions in background tasks, because no client observes them."""
+        """Log nothing. The exceptions of tasks are collected at the end of the run."""
 
     def _wake_up(self) -> None:
         """Do nothing: the scheduler sees that a callback is ready."""
@@ -186,9 +192,11 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             scheduler.clock.was_hurried = True
             scheduler.clock.idle_steps -= _STEPS_PER_TIMER
             steps = [partial(self._expire, timer) if timer else partial(scheduler.clock.advance, 0.0)]
-        elif timer and _is_sleep(timer):  # a timeout never expires while a task can run
+        elif timer and _is_sleep(timer):
             steps.append(partial(self._expire, timer))
             actors.append(SLEEPER)
+        elif timer and scheduler.may_time_out_early and _is_client_timeout(timer):
+            steps.append(partial(self._expire_early, timer))
         if self._ready or timer or has_threads:
             steps += self.list_cancellations()
         is_choice = len(steps) > 1 and not scheduler.is_sequential
@@ -226,7 +234,13 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         wake_time = _get_wake_time(timer) if timer else inf
         self.scheduler.wait(thread, has_work, wake_time, is_sleep=timer is not None and _is_sleep(timer))
         if timer and not has_work():
+            if _is_client_timeout(timer):
+                self.scheduler.on_timeout(_get_actor(timer), False)
             self._enqueue(timer)
+
+    def _expire_early(self, timer: asyncio.TimerHandle) -> None:
+        self.scheduler.on_timeout(_get_actor(timer), True)
+        self._expire(timer)
 
     def _expire(self, timer: asyncio.TimerHandle) -> None:
         self.scheduler.clock.advance(_get_wake_time(timer))

@@ -106,8 +106,24 @@ class ScheduledThread:
     ) -> bool:
         """Yield to other threads until `is_ready()` or the timeout, and return `is_ready()`."""
         wake_time = inf if seconds is None else self.scheduler.clock.now + max(seconds, 0.0)
+        is_timeout = wake_time < inf and not is_sleep and not self.is_own
+        if is_timeout and not is_ready() and self._expires_early(wake_time):
+            return False
         self.scheduler.wait(self, is_ready, wake_time, is_sleep=is_sleep)
-        return is_ready()
+        if is_ready():  # the timeout may have expired just before
+            return not (is_timeout and self._expires_early(wake_time))
+        if is_timeout:
+            self.scheduler.on_timeout(self.actor, False)
+        return False
+
+    def _expires_early(self, wake_time: float) -> bool:
+        """Let the schedule choose whether the other threads are so slow that a timeout expires."""
+        scheduler = self.scheduler
+        if not scheduler.may_time_out_early or not scheduler.choices.pick(2, [self.actor, EVENT]):
+            return False
+        scheduler.clock.advance(wake_time)
+        scheduler.on_timeout(self.actor, True)
+        return True
 
     def trace_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
         """Return the trace function for a new frame, or None if it is not under test. See `sys.settrace`."""
@@ -202,6 +218,10 @@ class ThreadScheduler:
         """The exceptions that ended the object's own threads."""
         self.resources: dict[object, Any] = {}
         """Substitutes for objects that outlive the run."""
+        self.may_time_out_early = False
+        """Whether the schedule may let a client's timeout expire while others can run."""
+        self.on_timeout: Callable[[str, bool], None] = lambda actor, is_early: None
+        """Called when a client's timeout expires."""
         self.held_actors: set[str] = set()
         """The clients that a reference run has parked. They neither run nor time out."""
         self._current = self.main
@@ -226,7 +246,7 @@ class ThreadScheduler:
                     thread.end_lock.acquire(timeout=STUCK_TIMEOUT_SECONDS / 10)
             del ScheduledThread.running[self.main.ident]
         if self.failure:
-            raise self.failure
+            raise self.failure from self.failure.__cause__  # hides the Abandoned that ended the block
 
     def spawn(self, body: Action, *, is_own: bool) -> ScheduledThread:
         """Add a thread, which starts when it is first scheduled."""
@@ -332,8 +352,8 @@ class ThreadScheduler:
     def _list_runnable(self, current: ScheduledThread) -> list[ScheduledThread]:
         """Return the threads that may run next: round robin from `current`, then the earliest sleepers.
 
-        A sleeper may wake while other threads are runnable, which models those being slow. A timeout expires
-        only if no thread is runnable, because code is not expected to be that slow.
+        A sleeper may wake while other threads are runnable, which models those being slow. Here a timeout
+        expires only if no thread is runnable. `ScheduledThread.wait` offers the earlier expiries.
         """
         is_spinning = self._consecutive_steps > _TIME_SLICE_STEPS and current.is_ready is None
         first = 0 if self.is_sequential and not is_spinning else self.threads.index(current) + is_spinning
