@@ -58,13 +58,43 @@ CORRECT = {
     "event": (threading.Event, {"exclude": ["isSet"]}),
     "queue": (lambda: queue.Queue(1), {"methods": ["put", "get", "join", "task_done"]}),
     "future": (Future, {"methods": ["cancel", "done", "set_result", "result"]}),
-    "asyncio barrier": (lambda: asyncio.Barrier(2), {"methods": ["wait", "n_waiting", "abort"]}),
+    "lock": (lambda: threading.Lock(), {"first": [[("acquire",), ("acquire",)], [("release",)]]}),
+    "reentrant lock": (lambda: threading.RLock(), {"first": [[("acquire",)], [("acquire",)]]}),
+    "condition": (
+        threading.Condition,
+        {
+            "methods": ["acquire", "release", "wait", "notify"],
+            "first": [[("acquire",), ("wait",)], [("acquire",), ("notify",), ("release",)]],
+        },
+    ),
+    "semaphore": (threading.Semaphore, {}),
+    "bounded semaphore": (threading.BoundedSemaphore, {}),
     "asyncio semaphore": (
         lambda: asyncio.Semaphore(1),
         {"cancel": True, "first": [[("acquire",), ("locked",)], [("__enter__",), ("locked",)]]},
     ),
-    "asyncio lock": (asyncio.Lock, {"cancel": True}),
 }
+ASYNCIO_CLASSES = {
+    "Lock": (),
+    "Condition": (),
+    "Semaphore": (1,),
+    "BoundedSemaphore": (1,),
+    "Event": (),
+    "Barrier": (2,),
+    "Queue": (1,),
+    "LifoQueue": (1,),
+    "PriorityQueue": (1,),
+}
+
+
+@pytest.mark.parametrize("cancel", [False, True])
+@pytest.mark.parametrize("name", ASYNCIO_CLASSES)
+def test_class_of_asyncio_passes(name, cancel):
+    async def create():
+        return getattr(asyncio, name)(*ASYNCIO_CLASSES[name])
+
+    first = [[("wait",)], [("__enter__",)]] if name == "Condition" else ()
+    assert_passes(create, 10, first, cancel=cancel)
 
 
 @pytest.mark.parametrize("name", CORRECT)

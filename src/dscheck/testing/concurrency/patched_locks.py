@@ -35,15 +35,19 @@ class PatchedLock:
             # timers and periodic threads sleep in a wait for a condition
             is_sleep = thread.is_own and sys._getframe(1).f_code is Condition.wait.__code__
             seconds = None if timeout < 0 else timeout
-            if not blocking or not thread.wait(self.is_free, seconds, is_sleep=is_sleep):
+            if not blocking or not thread.wait(self._is_free, seconds, is_sleep=is_sleep):
                 return False
         return True
 
-    def is_free(self) -> bool:
+    def release(self) -> None:
+        """Release the lock."""
+        self._lock.release()
+
+    def _is_free(self) -> bool:
         return not self._lock.locked()
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._lock, name)  # `release` and the rest need no patching
+        return getattr(self._lock, name)  # the rest needs no patching
 
     def __enter__(self) -> bool:
         return self.acquire()
@@ -57,27 +61,25 @@ class PatchedRLock(PatchedLock):
 
     _create_lock = staticmethod(_thread.RLock)
 
-    def is_free(self) -> bool:
+    def _is_free(self) -> bool:
         """Return whether no thread holds the lock, including the calling one."""
         if self._lock._is_owned() or not self._lock.acquire(blocking=False):
             return False
         self._lock.release()
         return True
 
-    def restore(self, state: object) -> None:
+    def _acquire_restore(self, state: object) -> None:
         """Reacquire the lock at the recursion depth that it had before `Condition.wait`."""
         self.acquire()
         self._lock.release()
         self._lock._acquire_restore(state)
-
-    _acquire_restore = restore  # the name that `Condition` uses
 
 
 def wrap_existing_lock(value: object) -> Any:
     """Return a patched lock around `value` if that is a real lock that is not held, or else None."""
     wrapper_class = _WRAPPER_CLASSES.get(type(value))
     wrapper = wrapper_class(value) if wrapper_class else None
-    return wrapper if wrapper and wrapper.is_free() else None
+    return wrapper if wrapper and wrapper._is_free() else None
 
 
 _WRAPPER_CLASSES: Final[dict[type, type[PatchedLock]]] = {

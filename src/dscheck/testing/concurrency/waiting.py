@@ -145,7 +145,13 @@ class WaitingSearch:
             return False
         moved = (*_remove(steps, call), last)
         replayed = self._replay(moved)
-        return len(replayed) < len(moved) or not progress.ended.keys() <= replayed[-1].ended.keys()
+        if len(replayed) < len(moved) or not {identify(call), *progress.ended} <= replayed[-1].ended.keys():
+            return True
+        # it may be refused at the end only because its registration had changed what the others did
+        others = [other for other in self._operations if other.completed is not None]
+        return replayed[-1].ended[identify(call)].error is not None and not self._matches(
+            replayed[-1], others
+        )
 
     def _is_noticed(self, steps: Steps, call: CallRecord) -> bool:
         """Return whether another call, which ended while this one was parked, depends on its registration."""
