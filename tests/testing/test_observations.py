@@ -155,6 +155,8 @@ def test_first_use_is_repeated_and_undone():
     report = assert_fails(Lookup)
     assert "raised KeyError" in report
     assert ", in find" in report
+    assert report.count("-- find('a') begins") == 2
+    assert "-- find('a') raised KeyError" in report
     assert TABLE is None
 
 

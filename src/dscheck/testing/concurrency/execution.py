@@ -20,7 +20,15 @@ from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.clients import Client, resolve
 from dscheck.testing.concurrency.final_state import read_counts
-from dscheck.testing.concurrency.operations import EXIT, LAST, CallRecord, MethodCall, Program, split_call
+from dscheck.testing.concurrency.operations import (
+    EXIT,
+    LAST,
+    CallRecord,
+    MethodCall,
+    Program,
+    format_call,
+    split_call,
+)
 from dscheck.testing.concurrency.patched_clocks import random_seeds
 from dscheck.testing.concurrency.schedules import Choices
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine, TraceScope
@@ -333,6 +341,7 @@ class ProgramRun:
             raise Abandoned
         record = CallRecord(number, index, call, next(self._events), clock.now, exits_at_once=exits_at_once)
         self.operations.append(record)
+        self._mark(record, "begins")
         clock.note_progress()
         random_seeds.set(map(f"{number} {index} {call[0]} {{}}".format, count()))
         if task := asyncio.current_task() if self._subject.are_tasks else None:
@@ -361,6 +370,13 @@ class ProgramRun:
         record.completed, record.end_time = next(self._events), clock.now
         record.choice_count = len(self.scheduler.choices.option_counts)
         clock.note_progress()
+        self._mark(record, record.outcome_text)
+
+    def _mark(self, record: CallRecord, text: str) -> None:
+        """Log the beginning or end of a call, if lines are being logged."""
+        if self.scheduler.lines is not None:
+            mark = f"{format_call(record.call)} {text}"
+            self.scheduler.lines.append(ExecutedLine(f"client {record.client + 1}", "", 0, mark=mark))
 
     def _cancel(self, number: int) -> None:
         task = self._calling_tasks[number]

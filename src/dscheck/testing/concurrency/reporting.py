@@ -103,7 +103,7 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
     slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
     rows: list[tuple[str, str, str]] = []
     last_lines: dict[str, ExecutedLine] = {}
-    for time_slice in _abridge(slices, _MAX_SLICES):
+    for time_slice in _abridge_slices(slices):
         if isinstance(time_slice, int):
             rows.append(("", f"... {time_slice} context switches", ""))
             continue
@@ -113,6 +113,9 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
         for position, line in enumerate(_abridge_lines(time_slice)):
             if isinstance(line, int):
                 rows.append(("", f"... {line} lines", ""))
+                continue
+            if line.mark:
+                rows.append(("" if position else actor, f"-- {line.mark}", ""))
                 continue
             note = (
                 "  (cancelled here)"
@@ -144,9 +147,18 @@ def _format_access(name: str, is_write: bool) -> str:
     return f"{'writes' if is_write else 'reads'} {name}"
 
 
+def _abridge_slices(slices: Sequence[list[ExecutedLine]]) -> Iterator[list[ExecutedLine] | int]:
+    """Abridge the time slices, but keep those with a conflicting access."""
+    for is_kept, group in groupby(slices, key=lambda lines: any(line.accesses for line in lines)):
+        part = list(group)
+        yield from part if is_kept else _abridge(part, _MAX_SLICES)
+
+
 def _abridge_lines(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine | int]:
-    """Abridge the lines of a time slice, but keep every cancellation and conflicting access."""
-    for is_kept, group in groupby(lines, key=lambda line: line.is_cancellation or bool(line.accesses)):
+    """Abridge the lines of a time slice, but keep every cancellation, conflicting access and mark."""
+    for is_kept, group in groupby(
+        lines, key=lambda line: bool(line.is_cancellation or line.accesses or line.mark)
+    ):
         part = list(group)
         yield from part if is_kept else _abridge(part, _MAX_LINES_PER_SLICE)
 

@@ -133,6 +133,8 @@ class ExecutedLine(NamedTuple):
     """Whether the actor was cancelled while it waited in this line."""
     accesses: tuple[tuple[str, bool], ...] = ()
     """Each attribute or non-local variable that the line accessed, and whether it wrote it."""
+    mark: str = ""
+    """If set, this is no source line, but the beginning or end of a call."""
 
     def add_access(self, name: str, *, is_write: bool) -> ExecutedLine:
         """Return this line with one more access."""
