@@ -45,6 +45,7 @@ class InheritedNames(LiveNames):
 def test_iteration_must_not_raise():
     report = assert_fails(LiveNames)
     assert "for _ in obj raised RuntimeError" in report
+    assert "self._names[name] = 0  (reads _names, writes _names)" in report
     assert "an iteration may yield any items" in assert_passes(CopiedNames)
     assert "__iter__ (it is inherited" in assert_passes(InheritedNames, strict=True)
     assert_passes(LiveNames, exclude=["__iter__"])

@@ -6,6 +6,7 @@ import asyncio
 import os
 import queue
 import random
+import re
 import subprocess
 import sys
 import threading
@@ -56,19 +57,23 @@ def test_fixed_objects_raise_no_false_alarm(cls: type[Any]) -> None:
 
 def test_report_shows_the_interleaving() -> None:
     report = get_failure_report(Cache, methods=["add"], arguments={"key": st.just("a"), "value": st.just(1)})
-    assert [line.split("  ")[-1].strip() for line in report.splitlines()] == [
+    assert [re.sub(r"^ *(client \d)? *(\S+\.py:\d+)? *", "", line) for line in report.splitlines()] == [
         "Cache is not linearizable: no sequential order of the calls gives these results.",
         "add('a', 1) returned True",
         "add('a', 1) returned True",
         "",
         "Interleaving:",
-        "if key in self.items:",
-        "self.items[key] = value",
-        "if key in self.items:",
-        "self.items[key] = value",
+        "-- add('a', 1) begins",
+        "if key in self.items:  (reads items)",
+        "self.items[key] = value  (reads items)",
+        "-- add('a', 1) begins",
+        "if key in self.items:  (reads items)",
+        "self.items[key] = value  (reads items, writes items)",
         "return True",
-        "(resumed)",
+        "-- add('a', 1) returned True",
+        "self.items[key] = value  (resumed)  (writes items)",
         "return True",
+        "-- add('a', 1) returned True",
         "",
         "Sequential orders give:",
         "add('a', 1) returned True, then add('a', 1) returned False",

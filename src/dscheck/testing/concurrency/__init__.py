@@ -16,6 +16,6 @@ scheduling_points   the bytecode instructions at which a thread may be preempted
 patching            installs `patched_locks`, `patched_clocks` and `own_threads`, which use the scheduler
 oracles             check the results against the object's sequential behaviour or a specification
 linearization       brute-force search for a sequential order
-reporting           failure reports
+reporting           failure reports, which name the containers in `mutations`
 statistics          the account of a pass
 """

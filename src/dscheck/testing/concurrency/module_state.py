@@ -109,7 +109,7 @@ class ModuleState:
     def watch(self, frame: FrameType, written: Container[str]) -> None:
         """Watch the variables that a function names, before it runs for the first time."""
         code, names = frame.f_code, frame.f_globals
-        values = [names.get(name) for name in code.co_names]
+        values: list[Any] = [names.get(name) for name in code.co_names]
         if code.co_argcount:
             first = frame.f_locals.get(code.co_varnames[0])
             values += [first, type(first)]

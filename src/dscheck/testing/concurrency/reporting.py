@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import linecache
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import chain, groupby
@@ -20,6 +21,8 @@ _T = TypeVar("_T")
 _MAX_LINES_PER_SLICE: Final = 10
 """If a client runs more lines without a context switch, only the first and last few are shown."""
 _MAX_SLICES: Final = 24
+_MAX_REPEATS: Final = 10
+"""Further repetitions of an access by one line of one client, as in a spin loop, may be abridged."""
 _MAX_ORDERS_SHOWN: Final = 4
 
 
@@ -94,12 +97,7 @@ def _format_clients(operations: Sequence[CallRecord]) -> Iterator[str]:
 
 def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
     """Return the executed source lines, grouped by context switch."""
-    conflicts = _find_conflicts(lines)
-    shown = (
-        line._replace(accesses=tuple(dict.fromkeys(one for one in line.accesses if one[0] in conflicts)))
-        for line in lines
-        if linecache.getline(line.file, line.number) or not line.file.startswith("<")
-    )
+    shown = _select_accesses(lines)
     slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
     rows: list[tuple[str, str, str]] = []
     last_lines: dict[str, ExecutedLine] = {}
@@ -132,6 +130,17 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
     return "\n".join(
         ["Interleaving:", *(f"    {a:10}{place:{width}}  {text}".rstrip() for a, place, text in rows)]
     )
+
+
+def _select_accesses(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine]:
+    """Yield the lines that have a source, each with only its conflicting accesses."""
+    conflicts, repeats = _find_conflicts(lines), Counter[ExecutedLine]()
+    for line in lines:
+        if line.file.startswith("<") and not linecache.getline(line.file, line.number):
+            continue
+        repeats[line] += 1
+        accesses = dict.fromkeys(one for one in line.accesses if one[0] in conflicts)
+        yield line._replace(accesses=tuple(accesses) if repeats[line] <= _MAX_REPEATS else ())
 
 
 def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:

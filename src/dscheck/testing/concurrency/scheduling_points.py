@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from dscheck.common.user_frames import library_folders
 from dscheck.testing.concurrency.module_state import ModuleState
+from dscheck.testing.concurrency.mutations import find_mutations
 
 TEST_TOOLS: Final = frozenset({"dscheck", "hypothesis", "pytest", "_pytest", "pluggy", "coverage"})
 """The packages that are never traced."""
@@ -136,6 +137,11 @@ class ExecutedLine(NamedTuple):
     mark: str = ""
     """If set, this is no source line, but the beginning or end of a call."""
 
-    def add_access(self, name: str, *, is_write: bool) -> ExecutedLine:
-        """Return this line with one more access."""
-        return self._replace(accesses=(*self.accesses, (name, is_write)))
+    def add_access(self, frame: FrameType, points: SchedulingPoints) -> ExecutedLine:
+        """Return this line with the access, if any, that the frame's next instruction makes."""
+        offset, code = frame.f_lasti, frame.f_code
+        written = points.writes.get(offset) or find_mutations(code).get(offset)
+        name = written or points.reads.get(offset)
+        if not name or code.co_name == "__init__":  # a new object is not shared yet
+            return self
+        return self._replace(accesses=(*self.accesses, (name, bool(written))))

@@ -159,8 +159,8 @@ class ScheduledThread:
                     if offset in writes:
                         written.add(writes[offset])
                     scheduler.step(self)
-                if lines and (name := writes.get(offset) or reads.get(offset)):
-                    lines[-1] = lines[-1].add_access(name, is_write=offset in writes)
+                if lines:
+                    lines[-1] = lines[-1].add_access(frame, points)
             elif event == "line" and lines is not None:
                 self._log_line(frame, lines)
             return trace_step
