@@ -13,6 +13,7 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
 )
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import History
+from dscheck.histories.values import NIL
 
 
 def _explain_never_written(history: History, rows: Sequence[int]) -> str:
@@ -50,7 +51,9 @@ def _explain_overlapping_zones(history: History, rows: Sequence[int]) -> str:
 def _explain_nested_zone(history: History, rows: Sequence[int]) -> str:
     last, first = cite(history, rows[3]), cite(history, rows[2])
     if rows[2] == rows[3] and rows[0] >= len(history):
-        return f"{cite(history, rows[1])} observed the initial value, although {first} had completed"
+        is_direct = history.result[rows[1]] == NIL or not history.calls("cas").any()
+        value = "the initial value" if is_direct else "the initial value or a compare-and-set's update of it"
+        return f"{cite(history, rows[1])} observed {value}, although {first} had completed"
     excluded = first
     if rows[2] != rows[3]:
         excluded = f"the value of {last}, which must be written by the completion of {first}"
