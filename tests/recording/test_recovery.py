@@ -245,7 +245,7 @@ def write_log(path: Path, *final_reads: list[int], hints: dict[str, object]) -> 
     for number, values in enumerate(final_reads):
         batches = [[[value, value] for value in values], []]
         lines += [{"process": number, "f": "poll", "result": batch, "final": True} for batch in batches]
-    timed = [{**line, "invoke": 2 * index, "return": 2 * index + 1} for index, line in enumerate(lines)]
+    timed = [{**line, "call": 2 * index, "return": 2 * index + 1} for index, line in enumerate(lines)]
     path.write_text("\n".join(map(json.dumps, [{"dscheck": 1, "datatype": "log", "hints": hints}, *timed])))
     return path
 
@@ -268,3 +268,12 @@ def test_final_polls_must_have_every_record(final_reads, is_whole: bool, verdict
 def test_malformed_node_failures_are_refused(failures, tmp_path: Path) -> None:
     completed = dscheck("verify", write_log(tmp_path / "log.jsonl", hints={"node_failures": failures}))
     assert (completed.exit_code, "node_failures must be" in completed.output) == (4, True)
+
+
+def test_a_lost_write_is_shown_with_a_read_of_its_own_key() -> None:
+    writes = [{"process": 0, "f": "write", "key": key, "argument": 1} for key in (1, 0, 2)]
+    reads = [{"process": 1, "f": "read", "key": key, "final": True} for key in (2, 0, 1)]
+    timed = [{**one, "call": 2 * index, "return": 2 * index + 1} for index, one in enumerate(writes + reads)]
+    result = verify(timed, consistency=["eventual"])
+    [anomaly] = result.level_result("eventual").anomalies
+    assert len({result.history.operation(row).key for row in anomaly.witness.operations}) == 1

@@ -147,6 +147,8 @@ class Run:
     def _validate(self) -> None:
         if (needs := self.workload.needs) not in self.database.offers:
             advice = f"use `--workload {self.database.default_workload}`"
+            if not is_built_in(self.workload.act):
+                advice += f", or set `needs` in your workload to one of {', '.join(self.database.offers)}"
             raise DscheckError(f"{self.database.name} does not support {needs} workloads: {advice}")
         for fault in self.faults:
             if isinstance(fault, CommandFault) and self._fault_names.count(fault.name) > 1:

@@ -79,7 +79,8 @@ def check(history: History, datatype: str, levels: Sequence[str], limits: Limits
             problem = f"polling ended with {plural(checker.unpolled_count, 'acknowledged record')} unread"
             unpolled_account = Account(untested=(Doubt(problem, "poll every partition to its end"),))
         findings["in-order"] = checker.find_reorderings()
-        warnings = warnings or checker.warn_of_unpolled()
+        if not findings["at-least-once"].anomalies:
+            warnings = warnings or checker.warn_of_unpolled()
     results = [
         LevelResult(
             level=level,

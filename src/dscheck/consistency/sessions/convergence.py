@@ -80,11 +80,7 @@ def check_level(
     )
     if superseded is not None:
         old, new = superseded
-        read = (
-            int(origin[final[source[final] == old][0]])
-            if old >= 0
-            else int(origin[final[source[final] == -1][0]])
-        )
+        read = int(origin[final[(source[final] == old) & (key[final] == columns["key"][new])][0]])
         sentence = f"after the last write, {explainer.describe(read)}, although {explainer.describe(new)}"
         return _report_not_converged(level, explainer, [read, new], sentence, "a write was lost", measures)
     contradictory = dict(engine_accesses.counts())["contradictory"] > 0
