@@ -210,7 +210,7 @@ class ProgramRun:
         errors = list(self.scheduler.background_errors)
         for task in loop.tasks if loop else ():
             if task.done() and not task.cancelled():
-                is_unretrieved = task._log_traceback  # type: ignore[attr-defined]
+                is_unretrieved = task._log_traceback
                 if (error := task.exception()) and self.scheduler.is_sequential:
                     subject.sequential_errors.add(type(error))
                 if isinstance(error, Exception) and is_unretrieved:

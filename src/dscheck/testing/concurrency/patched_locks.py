@@ -68,11 +68,13 @@ class PatchedRLock(PatchedLock):
         self._lock.release()
         return True
 
-    def _acquire_restore(self, state: object) -> None:
+    def _restore(self, state: object) -> None:
         """Reacquire the lock at the recursion depth that it had before `Condition.wait`."""
         self.acquire()
         self._lock.release()
         self._lock._acquire_restore(state)
+
+    _acquire_restore = _restore  # the name that `Condition` uses
 
 
 def wrap_existing_lock(value: object) -> Any:

@@ -123,7 +123,7 @@ class CallStatistics:
                     f"method {name}", count, "it never returned" if count else "it was never called"
                 )
         if self.undecided:
-            reason = "the object's own threads or tasks have too many orders to compare the results"
+            reason = "waiting calls, or the object's threads or tasks, have too many orders to compare"
             is_much = self.undecided * 10 > self.schedules
             yield Omission(f"{self.undecided:,} schedules", self.undecided, reason, "set calls=2", is_much)
 

@@ -64,7 +64,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
     def time(self) -> float:
         return MONOTONIC_ORIGIN + self.scheduler.clock.now
 
-    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:  # type: ignore[override]
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         self.tasks.append(super().create_task(coro, **options))
         return self.tasks[-1]
 
