@@ -43,7 +43,7 @@ class InheritedNames(LiveNames):
 
 
 def test_iteration_must_not_raise():
-    report = assert_fails(LiveNames)
+    report = assert_fails(LiveNames, first=[[("__iter__.run",)], [("add", "a")]])
     assert "for _ in obj raised RuntimeError" in report
     assert "self._names[name] = 0  (reads _names, writes _names)" in report
     assert "an iteration may yield any items" in assert_passes(CopiedNames)
@@ -79,7 +79,7 @@ class Total:
 
 
 def test_setters_and_operators_are_called():
-    assert "obj.width = " in assert_fails(Window)
+    assert "obj.width = " in assert_fails(Window, first=[[("width.setter", 1)], [("width",)]])
     assert "__iadd__(1)" in assert_fails(Total, first=[[("__iadd__", 1), ("get",)]] * 2)
 
 
