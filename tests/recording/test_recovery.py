@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from command import dscheck
-from dscheck import Verdict, read, verify
+from dscheck import Recorder, Verdict, read, verify
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import wait_until
 from dscheck.recording.recovery import Recovery
@@ -21,6 +21,7 @@ from dscheck.recording.systems.lines import JsonLinesSystem
 from dscheck.recording.systems.sqlite import Sqlite
 from dscheck.recording.systems.system import NoEffect, NotLeader
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
+from dscheck.recording.workloads.workload import Client
 from recording.conftest import TIMEOUT_SECONDS
 
 NODE = """
@@ -228,13 +229,25 @@ def test_a_users_act_does_not_inherit_a_read_of_other_data(tmp_path: Path) -> No
 def test_a_client_follows_redirects_and_returns_to_its_node(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = SimpleNamespace(now=0.0)
     monkeypatch.setattr("dscheck.recording.routing.monotonic", lambda: clock.now)
-    router = Router(lambda number: SimpleNamespace(node=number % 5, is_open=True), 6, 5, 20)
+    recorder = Recorder()
+
+    def open_session(number: int) -> SimpleNamespace:
+        return SimpleNamespace(node=number % 5, is_open=True)
+
+    def step() -> int:
+        client = router.choose_client()
+        with recorder.call("read"):
+            return client.session.node
+
+    router = Router(Client(open_session(6), recorder, None, None, None), 6, open_session, 5, 20)
     visited = []
     for error in (NoEffect(), NotLeader(leader=4), NoEffect(), NotLeader(leader=9), NotLeader(), NotLeader()):
         router.handle(error)
-        visited.append(router.choose_session().node)
+        visited.append(step())
     clock.now += 1
-    assert [*visited, router.choose_session().node] == [1, 4, 4, 0, 1, 2, 1]
+    visited.append(step())
+    assert visited == [1, 4, 4, 0, 1, 2, 1]
+    assert recorder.history.process.tolist() == [0, 1, 1, 2, 0, 3, 0], "one process for each node"
 
 
 def write_log(path: Path, *final_reads: list[int], hints: dict[str, object]) -> Path:

@@ -116,5 +116,5 @@ def test_clients_keep_to_the_rate() -> None:
     idle = SimpleNamespace(act=lambda _: None)
     client = Client(SimpleNamespace(errors=()), None, Random(3), Progress(), count())
     run = Run(database=load_system_class("sqlite"), workload=idle, rate=50, clients=8)
-    run._run_steps(SimpleNamespace(wait=wait), client, Router(lambda _: client.session, 1, 1, 3))
+    run._run_steps(SimpleNamespace(wait=wait), Router(client, 1, None, 1, 3))
     assert 45 < 8 * client.progress.done / sum(pauses) < 55

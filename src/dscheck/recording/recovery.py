@@ -17,7 +17,7 @@ from dscheck.recording.workloads.workload import Client, Workload, summarize_err
 
 _OVERTIME_SECONDS: Final = 2.0
 """How long clients go on for a kind of operation that no fault has stopped, or that was not tried again."""
-_RETRY_SECONDS: Final = 0.05
+_RETRY_SECONDS: Final = 0.02
 _MAX_EXTENSIONS: Final = 10
 """A final read that makes progress between its errors gets the time limit this many times."""
 
@@ -42,7 +42,7 @@ class Recovery:
                 deadline = min(deadline, monotonic() + self._system.election_seconds)
             if monotonic() > deadline:
                 return False
-            sleep(min(_RETRY_SECONDS, self._timeout / 1000))
+            sleep(_RETRY_SECONDS)
         return True
 
     def wait_for_leader(self, rng: Random) -> int | None:
@@ -136,7 +136,6 @@ class Recovery:
                     return True
                 if evidence.read_nodes and give_up_time is None:
                     give_up_time = monotonic() + _OVERTIME_SECONDS
-                sleep(min(_RETRY_SECONDS, self._timeout))
                 return give_up_time is not None and monotonic() > give_up_time
             del evidence.unread_nodes[node]
             evidence.read_nodes.append(node)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
 from random import Random
@@ -233,8 +233,9 @@ class Run:
             return Client(session, recorder, rng, progress, numbers, is_final=is_final)
 
         def run_client(number: int, stop_event: Event) -> None:
-            with closing(Router(database.session, number, nodes, unused_number)) as router:
-                self._run_steps(stop_event, create_client(number, router.choose_session()), router)
+            client = create_client(number, database.session(number))
+            with closing(Router(client, number, database.session, nodes, unused_number)) as router:
+                self._run_steps(stop_event, router)
 
         is_settled = False
         clients = (
@@ -281,6 +282,7 @@ class Run:
         except DscheckError:
             if nemesis.can_continue:  # otherwise a node has crashed, which is a finding
                 raise
+        expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
         while not clients.failure and nemesis.can_continue:
             sleep(min(max(deadline - monotonic(), 0.0), _FAULT_INTERVAL_SECONDS))
             nemesis.inject_each_fault(clients)
@@ -288,7 +290,7 @@ class Run:
                 break
             try:
                 self.workload.fill(session)
-            except session.errors:  # retried in the next round
+            except expected_errors:  # retried in the next round
                 session.close()
 
     def _wait_for_first_success(self, progress: Progress, clients: ClientThreads | ClientProcesses) -> None:
@@ -297,21 +299,20 @@ class Run:
             problem = f"{self.database.name} completed no operation within {_CLIENT_TIMEOUT_SECONDS:.0f} s"
             raise DscheckError(f"{problem}: {self._redact(progress.last_error) or 'no reply was received'}")
 
-    def _run_steps(self, stop_event: Event, client: Client, router: Router) -> None:
+    def _run_steps(self, stop_event: Event, router: Router) -> None:
         """Run workload steps until stopped. Failed operations are recorded and do not end the client."""
-        pause = 0.0
+        pause, client = 0.0, router.choose_client()
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
         while not stop_event.wait(pause):
             pause = client.random.expovariate(self.rate / self.clients) if self.rate else 0.0
-            if (session := router.choose_session()) is not client.session:
-                client = replace(client, session=session)
+            client = router.choose_client()
             try:
                 self.workload.act(client)
                 client.progress.done += 1
             except expected_errors as error:
                 client.handle_error(error)
                 router.handle(error)
-                if not session.is_open:
+                if not client.session.is_open:
                     pause = max(pause, _RECONNECT_SECONDS)
 
 
