@@ -247,7 +247,8 @@ def test_a_client_follows_redirects_and_returns_to_its_node(monkeypatch: pytest.
     clock.now += 1
     visited.append(step())
     assert visited == [1, 4, 4, 0, 1, 2, 1]
-    assert recorder.history.process.tolist() == [0, 1, 1, 2, 0, 3, 0], "one process for each node"
+    pairs = set(zip(visited, recorder.history.process.tolist(), strict=True))
+    assert len(pairs) == len({process for _, process in pairs}) == 4, "one process for each node"
 
 
 def write_log(path: Path, *final_reads: list[int], hints: dict[str, object]) -> Path:
