@@ -13,6 +13,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.histories.recorder import Recorder
 from dscheck.recording.commands import NODE, parse_command, require_safe_name, run_commands
+from dscheck.recording.health import count_nodes, list_silent_nodes
 from dscheck.recording.processes import interrupt_once, wait_until
 from dscheck.recording.systems.system import System
 from dscheck.recording.systems.urls import list_addresses
@@ -87,7 +88,7 @@ class CommandFault:
 
     def check(self, system: System) -> None:
         """Raise DscheckError unless the fault's targets can be named in this system."""
-        names, count = self._list_names(system), len(_list_default_names(system))
+        names, count = self._list_names(system), count_nodes(system)
         for name in names if self._has_targets else ():
             require_safe_name(name)
         if self._target == "leader" and len(names) != count:
@@ -123,13 +124,13 @@ class CommandFault:
 
     def _choose_targets(self, system: System, rng: Random) -> list[str] | None:
         """Wait until the system is healthy, and return the targets' names; None on timeout."""
-        names, nodes = self._list_names(system), range(len(_list_default_names(system)))
+        names = self._list_names(system)
         leader: int | None = None
 
         def is_healthy() -> bool:
             nonlocal leader
             if self._target != "leader":
-                return all(map(system.answers, nodes))
+                return not list_silent_nodes(system)
             leader = system.leader()
             return leader is not None
 
