@@ -12,6 +12,7 @@ import pytest
 
 from command import dscheck
 from dscheck import Recorder, Verdict, read, verify
+from dscheck.cli.run_check import check_run
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import wait_until
 from dscheck.recording.recovery import Recovery
@@ -166,6 +167,8 @@ def test_a_failed_node_is_a_finding(record, bug: str, options, texts, monkeypatc
         completed = dscheck("verify", *arguments)
         assert completed.exit_code == 1, completed.output
         assert all(text in completed.output for text in ("violates crash-free", *texts))
+    assert "a node failed" in dscheck("convert", history, tmp_path / "copy.edn").output
+    assert verify(history, disk=tmp_path / "partitions").verdict is Verdict.VIOLATED
     result = verify(history)
     assert "<b>torn" not in result.to_html()
     assert result.to_json()["judgements"][-1]["promise"] == "crash-free"
@@ -291,3 +294,14 @@ def test_a_lost_write_is_shown_with_a_read_of_its_own_key() -> None:
     result = verify(timed, consistency=["eventual"])
     [anomaly] = result.level_result("eventual").anomalies
     assert len({result.history.operation(row).key for row in anomaly.witness.operations}) == 1
+
+
+def test_final_reads_keep_their_marks_on_disk(record, tmp_path: Path) -> None:
+    history = record(Sqlite, steps=300, clients=1)
+    assert verify(history, disk=tmp_path / "partitions").verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(("final_reads", "status"), [([[]], 1), ([[], [1, 2]], 3), ([[1, 2]], 0)])
+def test_a_linearizable_log_must_keep_its_records(final_reads, status: int, tmp_path: Path) -> None:
+    path = write_log(tmp_path / "log.jsonl", *final_reads, hints={"whole_final_polls": True})
+    assert check_run(path, JsonLinesSystem, "linearizable").exit_code == status

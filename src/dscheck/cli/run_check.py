@@ -60,12 +60,20 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
         result = _include_level(default, history, requested)
     except DscheckError:  # the history itself is valid: the default check accepted it
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
-    bank_levels = BANK_LEVELS if result.datatype == "bank" else ()  # a bank history cannot decide weak levels
     return replace(
         result,
-        requested_levels=tuple(dict.fromkeys((requested, *bank_levels))),
+        requested_levels=tuple(dict.fromkeys((requested, *_list_further_levels(result.datatype, requested)))),
         remarks=tuple(filter(None, [databases.get_remark(name)])),
     )
+
+
+def _list_further_levels(datatype: str, requested: str) -> tuple[str, ...]:
+    """Return the levels that also decide the verdict, because `requested` overlooks lost data."""
+    if datatype == "bank":  # its history cannot decide weak levels
+        return tuple(BANK_LEVELS)
+    if datatype == "log" and requested in ("linearizable", "sequentially-consistent"):
+        return ("at-least-once",)  # a poll may always return nothing
+    return ()
 
 
 def _find_consistency_name(system: type[System], level: str) -> str | None:

@@ -166,7 +166,7 @@ class PartitionedHistory:
                 writer.distribute(reader.drain())
             columns = reader.finish()
         rest, self._tables, self.operations, self.has_ties = columns["drained"]
-        self._final_lines = np.array(columns["final_lines"], np.int64)
+        self._final_lines = np.frombuffer(columns["final_lines"], np.int64).copy()
         # ties are broken by line number, and here all operations may be on one line
         if jepsen and self.has_ties:
             raise HistoryError(

@@ -62,6 +62,8 @@ def write(
             doubts = (doubt for doubt in history.account.doubts if doubt not in reread.account.doubts)
             lost = [*list_losses(history, reread), *(f"the caveat that {doubt.reason}" for doubt in doubts)]
             lost += _list_lost_suspects(history, reread)
+            if history.metadata.node_failures != reread.metadata.node_failures:
+                lost.append("the finding that a node failed")
             if lost and not lossy:
                 problem = f"{name} would lose {', '.join(lost)}"
                 raise HistoryError(problem, fix="allow it with {lossy=True}, or choose another format")

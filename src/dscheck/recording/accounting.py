@@ -96,6 +96,8 @@ class Evidence:
     def _find_recovery_doubts(self, redact: Callable[[str], str]) -> Iterator[Doubt]:
         if self.interruption:
             yield self.interruption
+        if self.failures:  # it explains the rest
+            return
         for node in self.silent_nodes:
             yield Doubt(f"node {node + 1} did not respond at the end of the run", WAIT_LONGER)
         for name, injections in self.faults.items():

@@ -116,7 +116,8 @@ def _render_group(history: History, group: AnomalyGroup) -> Iterator[str]:
         yield "</ol>"
     witness = replace(witness, operations=group.operations)
     rows = select_rows(history, witness)
-    yield f'<div class="wide centred">{timeline.render(history, witness, rows)}</div>'
+    if len(rows):
+        yield f'<div class="wide centred">{timeline.render(history, witness, rows)}</div>'
     if missing := len({*witness.operations, *witness.stuck} - set(rows)):
         yield f'<p class="note">{plural(missing, "operation")} of the witness are not shown.</p>'
     if witness.states:
