@@ -14,6 +14,7 @@ from types import MethodType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
+from dscheck.specifications.meanings import list_names
 from dscheck.testing.concurrency.object_graph import get_attributes
 from dscheck.testing.concurrency.operations import ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
 
@@ -22,9 +23,7 @@ _OPERATORS: Final = (
     *("__call__", "__next__", "__int__", "__float__"),
 )
 _DISCLAIMER: Final = re.compile(r"not thread.?safe|unsafe|caller must|must hold|not synchroni", re.IGNORECASE)
-_CONSUMING_NAMES: Final = frozenset(
-    {"get", "get_nowait", "pop", "popleft", "popitem", "take", "wait", "recv"}
-)
+_CONSUMING_NAMES: Final = list_names(lambda one: one.takes_element) | {"get", "popitem", "wait", "recv"}
 """An `__iter__` that uses one of these may remove items or wait, and is then not one operation."""
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
 
