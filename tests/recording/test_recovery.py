@@ -305,3 +305,15 @@ def test_final_reads_keep_their_marks_on_disk(record, tmp_path: Path) -> None:
 def test_a_linearizable_log_must_keep_its_records(final_reads, status: int, tmp_path: Path) -> None:
     path = write_log(tmp_path / "log.jsonl", *final_reads, hints={"whole_final_polls": True})
     assert check_run(path, JsonLinesSystem, "linearizable").exit_code == status
+
+
+def test_a_drained_queue_that_lost_jobs_needs_no_search() -> None:
+    jobs = [{"f": "enqueue", "argument": job, "type": "info" if job % 2 else "ok"} for job in range(200)]
+    takes = [{"f": "dequeue", "type": "info"}] * 40 + [{"f": "dequeue", "final": True}]
+    timed = [
+        {**one, "process": index, "call": 2 * index, "return": 2 * index + 1}
+        for index, one in enumerate(jobs + takes)
+    ]
+    result = verify(timed, model="unordered-queue")
+    assert result.verdict is Verdict.VIOLATED
+    assert result.level_result("linearizable").implied_by == "exactly-once"

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.slow
 
 TABLE = None
 IS_REGISTERED = False
+CREATED = []
 
 
 class Names:
@@ -192,3 +193,12 @@ def test_report_blames_no_call_for_its_result_and_is_valid_python():
     report = assert_fails(Exporter, first=[[("export", object())]] * 2)
     assert "returned a Unreadable (reading it raised KeyError())" in report
     ast.parse(report.rpartition("@")[2])
+
+
+def test_what_the_test_stores_is_kept():
+    def create():
+        CREATED.append(names := Names())
+        return names
+
+    assert_passes(create, methods=["add"])
+    assert len(CREATED) > 1

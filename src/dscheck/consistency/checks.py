@@ -119,6 +119,8 @@ class HistoryChecks:
             )
         if family is Family.DELIVERIES:
             return self._check_or_abort(family, deliveries.list_levels(self.datatype))
+        if level == "linearizable" and (results := self._refute_drained_queue()):
+            return results
         results = self._check_or_abort(family, [level])
         if results[0].verdict is Verdict.VIOLATED and self.datatype in deliveries.DATATYPES:
             return results + self._check_or_abort(Family.DELIVERIES, deliveries.list_levels(self.datatype))
@@ -130,6 +132,18 @@ class HistoryChecks:
             return results + [
                 mark_unchecked(name, f"not applicable: {error}") for name in sessions.DEFAULT_LEVELS
             ]
+
+    def _refute_drained_queue(self) -> list[LevelResult]:
+        """Return the results of a queue with final reads that lost or duplicated a job; else nothing.
+
+        Such a queue is not linearizable, but a search for that proof can take exponential time.
+        """
+        if self.datatype != "unordered-queue" or self.history.final is None:
+            return []
+        results = self._check_or_abort(Family.DELIVERIES, deliveries.list_levels(self.datatype))
+        if results[0].verdict is not Verdict.VIOLATED:
+            return []
+        return [replace(results[0], level="linearizable", implied_by=results[0].level), *results]
 
     def check_without(self, rows: npt.NDArray[np.bool_]) -> list[LevelResult]:
         """Check the default level as if these operations had failed."""

@@ -172,6 +172,7 @@ class ProgramRun:
                 stack.enter_context(self._loop.activate())
             stack.callback(self._update_subject)
             self._create_instance()
+            self._subject.scope.module_state.save()  # what the test itself wrote is not undone
             yield
 
     def _create_instance(self) -> None:

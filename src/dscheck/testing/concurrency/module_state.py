@@ -124,11 +124,15 @@ class ModuleState:
                 if is_variable and (id(owner), name) not in self._variables:
                     self._variables[id(owner), name] = _Variable(owner, name)
 
+    def save(self) -> None:
+        """Take the current values as those to return to."""
+        for variable in self._variables.values():
+            variable.save()
+
     @contextmanager
     def isolate(self) -> Iterator[None]:
         """Undo the first uses in the block, if they are its only changes."""
-        for variable in self._variables.values():
-            variable.save()
+        self.save()
         process, self._last_undo = _measure_process(), []
         try:
             yield
