@@ -113,5 +113,5 @@ def test_a_node_that_cannot_start_is_reported(tmp_path: Path) -> None:
         Server([tmp_path / "missing"], tmp_path / "log").start()
     server = Server(["sh", "-c", "sleep 999 & echo fatal: no port; exit 1"], tmp_path / "log")
     server.start()
-    with pytest.raises(DscheckError, match="sh exited: fatal: no port"):
+    with pytest.raises(DscheckError, match="sh exited with status 1: fatal: no port"):
         server.wait_until(lambda: False)

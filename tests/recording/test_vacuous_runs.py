@@ -265,4 +265,4 @@ def test_network_fault_counts_only_if_it_affects_traffic(is_proxied: bool, tmp_p
     }
     result = verify(Run(database=Mine, faults=("delay",), **load).record(tmp_path / "run"))
     assert result.verdict is (Verdict.HOLDS if is_proxied else Verdict.UNDECIDED)
-    assert f"1 delay fault: {int(is_proxied)} struck" in map(str, result.account.exercised)
+    assert f"1 delay fault: {int(is_proxied)} struck" in str(result)

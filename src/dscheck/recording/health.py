@@ -15,7 +15,7 @@ _MAX_LINE_CHARS: Final = 300
 
 
 def count_nodes(system: System) -> int:
-    return len(split_nodes(system.url)) if system.url else len(system.network.hosts)
+    return len(split_nodes(system.url)) if system.schema_name else len(system.network.hosts)
 
 
 def list_silent_nodes(system: System) -> list[int]:
@@ -25,7 +25,7 @@ def list_silent_nodes(system: System) -> list[int]:
 
 def is_healthy(system: System) -> bool:
     """Return whether all nodes respond, and agree on a leader if the system is known to have one."""
-    needs_leader = system.has_leader and not system.url
+    needs_leader = system.has_leader and not system.schema_name  # a URL may not reveal its leader
     return not list_silent_nodes(system) and (not needs_leader or system.leader() is not None)
 
 

@@ -116,8 +116,10 @@ class MariaDB(DatabaseServer):
         options = [*self._list_folder_options(data), "--innodb-log-file-size=16M"]
         options += [] if self.syncs else ["--debug-no-sync"]  # ready after one second instead of five
         install = _PROGRAM.find_companion("mariadb-install-db", server)
+        # The script splits this path at spaces. The server resolves a relative one in its data folder.
+        arguments = ["--tmpdir=." if option.startswith("--tmpdir=") else option for option in options]
         run_setup_command(
-            [install, *options, "--auth-root-authentication-method=normal", "--skip-test-db"], user="mysql"
+            [install, *arguments, "--auth-root-authentication-method=normal", "--skip-test-db"], user="mysql"
         )
         return options
 
