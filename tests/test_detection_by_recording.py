@@ -27,7 +27,7 @@ def test_each_buggy_twin_has_one_correct_twin(quick: bool) -> None:
 
 @pytest.mark.slow
 @pytest.mark.server
-@pytest.mark.parametrize(("bug", "workload"), [("forgets_everything", "set"), ("forgets_everything", "log")])
+@pytest.mark.parametrize(("bug", "workload"), [("forgets_everything", "set"), ("does_not_restart", "cas")])
 def test_only_the_twin_with_the_bug_is_violated(bug: str, workload: str, tmp_path: Path) -> None:
     cases = [section.Case(one, workload, "kill:all", quick=True) for one in (None, bug)]
     with CommandLine() as dscheck, ThreadPoolExecutor() as pool:

@@ -52,7 +52,7 @@ class Store:
         raise ValueError(f"unknown request {request}")
 
     def lacks_data_of(self, other: Store) -> bool:
-        return bool(
+        return len(self.entries) < len(other.entries) and bool(
             other.values.items() - self.values.items()
             or set(other.elements) - set(self.elements)
             or set(other.jobs) - set(self.jobs)
