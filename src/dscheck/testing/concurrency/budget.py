@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+from time import monotonic, process_time
 from typing import Final
 
-_RUN_SECONDS: Final = 500e-6
-_STEP_SECONDS: Final = 10e-6
+_RUN_SECONDS: Final = 700e-6
+_STEP_SECONDS: Final = 12e-6
+_CPU_FACTOR: Final = 4
+"""A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
+_WALL_CLOCK_FACTOR: Final = 20
+"""The same in wall-clock time, because calls may wait for a disk."""
+_STARTUP_SECONDS: Final = 10.0
+"""Added to both, for imports and for the first use of Hypothesis."""
 
 
 class Work:
@@ -13,7 +20,40 @@ class Work:
 
     def __init__(self) -> None:
         self.seconds = 0.0
+        self.was_timed_out = False
+        """Whether a clock, and not the count of work, has ended the search."""
+        self._cpu_end = self._wall_end = float("inf")
 
     def add_run(self, steps: int) -> None:
         """Count one run of a program, in which threads passed this many scheduling points."""
         self.seconds += _RUN_SECONDS + steps * _STEP_SECONDS
+
+    def limit_time(self, seconds: float) -> None:
+        """Spend all budgets once the test has taken far longer than these nominal seconds should."""
+        self._cpu_end = process_time() + seconds * _CPU_FACTOR + _STARTUP_SECONDS
+        self._wall_end = monotonic() + seconds * _WALL_CLOCK_FACTOR + _STARTUP_SECONDS
+
+    def check_time(self) -> bool:
+        """Return whether the limit of time has passed, and remember that."""
+        self.was_timed_out |= process_time() > self._cpu_end or monotonic() > self._wall_end
+        return self.was_timed_out
+
+
+class Budget:
+    """An amount of work, in nominal seconds, that starts now."""
+
+    def __init__(self, work: Work, seconds: float) -> None:
+        self._work, self._end = work, work.seconds + seconds
+
+    @property
+    def remaining(self) -> float:
+        return max(self._end - self._work.seconds, 0.0)
+
+    @property
+    def is_spent(self) -> bool:
+        return self._work.seconds > self._end or self._work.check_time()
+
+
+def convert_runs(runs: int) -> float:
+    """Return the nominal seconds of this many short runs."""
+    return runs * _RUN_SECONDS
