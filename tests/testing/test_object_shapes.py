@@ -22,7 +22,7 @@ import pytest
 from dscheck import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import Keywords, example, linearizable
-from dscheck.testing.concurrency import program_check, scheduling_points
+from dscheck.testing.concurrency import budget, scheduling_points
 from testing.checks import assert_fails, assert_passes
 from testing.shared_objects import Cache, Desk, LockedCache
 
@@ -305,12 +305,17 @@ def test_account_names_what_was_left_out(caplog):
 
 
 @pytest.mark.slow
-def test_time_budget_ends_the_search(monkeypatch):
-    monkeypatch.setattr(program_check, "process_time", count().__next__)
-    account = assert_passes(LockedCache, 10**6, seconds=200)
-    assert "the search ended at its budget of 200 s" in account
+def test_budget_ends_the_search():
+    account = assert_passes(LockedCache, 10**6, seconds=0.2)
+    assert "the search ended at its budget of 0.2 s" in account
+    assert account == assert_passes(LockedCache, 10**6, seconds=0.2)
     with pytest.raises(DscheckError, match=r"the time ran out|no two calls overlapped"):
-        assert_passes(LockedCache, 10**6, seconds=1)
+        assert_passes(LockedCache, 10**6, seconds=0.001)
+
+
+def test_account_says_if_a_clock_ended_the_search(monkeypatch):
+    monkeypatch.setattr(budget, "process_time", count().__next__)
+    assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=20)
 
 
 def test_keywords_in_an_example():

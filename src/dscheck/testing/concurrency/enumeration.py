@@ -12,7 +12,6 @@ from typing import Final, NamedTuple, TypeVar
 from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.operations import CallRecord, MethodCall, Program, are_equivalent
-from dscheck.testing.concurrency.oracles import Oracle
 from dscheck.testing.concurrency.pairs import Footprint, PairChoices, ProbeChoices, list_independent
 from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed
 from dscheck.testing.concurrency.states import Fingerprint, take_fingerprint
@@ -53,7 +52,7 @@ class _Probe:
     footprint: Footprint | None
     is_atomic: bool
     name_count: int
-    """The number of written names at the time, on which the indexes of choices depend."""
+    """The number of known names at the time, on which choices and fingerprints depend."""
 
 
 class _Run(NamedTuple):
@@ -148,7 +147,7 @@ class PairSearch:
         return probed, found
 
     def _probe(self, prefix: Prefix, number: int) -> _Probe:
-        subject, name_count = self._subject, len(self._subject.scope.written_names)
+        subject, name_count = self._subject, self._subject.scope.name_count
         if (known := self._probes.get((prefix, number))) and known.name_count == name_count:
             return known
         program = [[self._calls[one] for one in (*prefix, number)], []]
@@ -198,11 +197,13 @@ class PairSearch:
         skipped = list_skipped()
         if footprints and skipped >= footprints[0].before.keys():
             return True
-        program, written = self._build_program(case), self._subject.scope.written_names
+        program = self._build_program(case)
         oracle = self._checker.begin(program)
-        sequential = self._run_sequentially(case)
-        if any(call.completed is None for call in sequential.operations) or not footprints:
-            self._checker.check_run(program, oracle, *sequential)
+        sequential = self._sequential[case] = self._run(
+            program, PairChoices(len(program[0]), None, self._observe)
+        )
+        self._checker.check_run(program, oracle, *sequential)
+        runs: dict[tuple[int, int], _Run] = {}
         for preemption in sequential.choices.alternatives:
             if budget.is_spent:
                 return False
@@ -210,12 +211,14 @@ class PairSearch:
                 continue
             run = self._run(program, PairChoices(len(program[0]), preemption, self._observe))
             self._checker.check_run(program, oracle, *run)
-            self._examine_final_state(case, preemption, run)
+            runs[preemption] = run
             if footprints and case.second not in self._waits:
                 self._note_waiting(case.second, footprints[0].before.get(preemption[0]), footprints[1], run)
                 skipped = list_skipped()
         self._checker.end(oracle)
-        if first.name_count != len(written):  # there are new scheduling points
+        for preemption, run in runs.items():
+            self._examine_final_state(case, preemption, run)
+        if first.name_count != self._subject.scope.name_count:  # there are new scheduling points
             self._sequential.clear()
             self._waits.clear()
             return self._check_case(case, budget)
@@ -245,7 +248,8 @@ class PairSearch:
         for order, clients in ((case, (0, 1)), (_Case(case.prefix, case.second, case.first), (1, 0))):
             other = self._run_sequentially(order)
             if other.choices.final == final and are_equivalent(
-                _list_outcomes(run, (0, 1), len(case.prefix)), _list_outcomes(other, clients, len(case.prefix))
+                _list_outcomes(run, (0, 1), len(case.prefix)),
+                _list_outcomes(other, clients, len(case.prefix)),
             ):
                 return
         client = max(run.operations, key=lambda call: call.completed or 0).client
@@ -255,7 +259,7 @@ class PairSearch:
         for call in self._calls:
             program = self._build_program(case)
             program[client].append(call)
-            oracle: Oracle = self._checker.begin(program)
+            oracle = self._checker.begin(program)
             choices = PairChoices(len(case.prefix) + 1, preemption)
             self._checker.check_run(program, oracle, *self._run(program, choices))
             self._checker.end(oracle)

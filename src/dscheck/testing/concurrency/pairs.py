@@ -20,7 +20,7 @@ _SECOND: Final = "client 2"
 _MAX_FINGERPRINTS: Final = 60
 """A call with more steps is not analysed."""
 
-Observe = Callable[[object], Fingerprint]
+Observe = Callable[[object, list[object]], Fingerprint]
 
 
 class PairChoices(GuidedChoices):
@@ -43,6 +43,7 @@ class PairChoices(GuidedChoices):
         self.final: Fingerprint | None = None
         self._calls, self._preemption, self._observe = calls, preemption, observe
         self._instance: object = None
+        self._locks: list[object] = []
         self._operations: Sequence[CallRecord] = ()
         self._preempting: str | None = None
 
@@ -50,7 +51,7 @@ class PairChoices(GuidedChoices):
         self._instance, self._operations = instance, operations
 
     def finish(self) -> None:
-        self.final = self._observe(self._instance) if self._observe else None
+        self.final = self._observe(self._instance, self._locks) if self._observe else None
 
     @property
     def is_past_prefix(self) -> bool:
@@ -99,7 +100,7 @@ class ProbeChoices(PairChoices):
             self.is_alone &= options == 2 and sorted(actors) == ["client 1", _SECOND]
             self.is_alone &= len(self.states) < _MAX_FINGERPRINTS
             if self.is_alone:
-                self.states[len(self.option_counts)] = self._take(self._instance)
+                self.states[len(self.option_counts)] = self._take(self._instance, self._locks)
         return super().choose(options, actors)
 
 

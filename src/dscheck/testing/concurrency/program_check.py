@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from time import monotonic, process_time
 from typing import Final
 
+from dscheck.common.formatting import plural
 from dscheck.common.outcome import CheckFailed
+from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.final_state import add_final_read, find_lost_updates, is_statistic
 from dscheck.testing.concurrency.linearization import Criterion
@@ -20,29 +21,17 @@ from dscheck.testing.concurrency.oracles import (
     add_detail,
     require_deterministic,
 )
+from dscheck.testing.concurrency.pairs import PairChoices
 from dscheck.testing.concurrency.reporting import format_interleaving, format_report
 from dscheck.testing.concurrency.schedules import Choices, Schedule, explore_schedules
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 from dscheck.testing.concurrency.statistics import CallStatistics
 from dscheck.testing.concurrency.virtual_time import FULL_PATIENCE
 
-_WALL_CLOCK_FACTOR: Final = 6
-"""A budget also ends after this multiple of its CPU time, because calls may wait for a disk."""
-
-
-class TimeBudget:
-    """An amount of CPU time that starts now. Unlike wall-clock time, it lasts as long on a busy machine."""
-
-    def __init__(self, seconds: float) -> None:
-        self._cpu_end, self._wall_end = process_time() + seconds, monotonic() + seconds * _WALL_CLOCK_FACTOR
-
-    @property
-    def remaining(self) -> float:
-        return max(self._cpu_end - process_time(), 0.0)
-
-    @property
-    def is_spent(self) -> bool:
-        return process_time() > self._cpu_end or monotonic() > self._wall_end
+_SPECIFICATION_SECONDS: Final = 1e-3
+"""The nominal work of checking one run against a specification."""
+_DEEP_SHARE: Final = 5
+"""One in this many schedules of a program is left to PCT."""
 
 
 class ProgramFailed(Exception):  # noqa: N818 - a test result, not an error
@@ -51,6 +40,16 @@ class ProgramFailed(Exception):  # noqa: N818 - a test result, not an error
     def __init__(self, report: str, violation: Violation, interleaving: str) -> None:
         super().__init__(report)
         self._violation, self._interleaving = violation, interleaving
+
+    def add_others(self, others: Sequence[ProgramFailed]) -> ProgramFailed:
+        """Return this failure, with the results and the program of each of the others."""
+        parts = [str(self)]
+        if others:
+            parts.append(f"{plural(len(others), 'other pair')} of methods failed too:")
+        for other in others:
+            _, *clients = str(other).partition("\n\n")[0].splitlines()
+            parts.append("\n".join([*clients, str(other).splitlines()[-1]]))
+        return ProgramFailed("\n\n".join(parts), self._violation, self._interleaving)
 
     def build_failure(self) -> CheckFailed:
         """Return the failure of the test. This creates an instance, so the patches must be active."""
@@ -81,38 +80,76 @@ class ProgramChecker:
         """A remark for the reports of failures."""
         self._name, self._subject, self._level = name, subject, level
         self._create_specification_oracle = create_specification_oracle
+        self._final_states: list[dict[str, float]] = []
+        """The public numbers that the runs of the current program have ended with."""
         self._endless_members: set[str] = set()
         """The members that have been seen to poll without end."""
 
-    def check(self, program: Program, schedules: int, budget: TimeBudget, *, max_single: int = 0) -> None:
+    def check(self, program: Program, schedules: int, budget: Budget, *, max_single: int = 0) -> None:
         """Run a program under many schedules, and raise ProgramFailed at the first violation.
 
         See `explore_schedules` for the limits.
         """
-        subject, written = self._subject, self._subject.scope.written_names
-        self.statistics.programs += 1
-        subject.was_hurried = False
-        self._warm_up(program)
-        oracle = self._create_oracle(program)
+        written, deep_runs = self._subject.scope.written_names, schedules // _DEEP_SHARE
+        self.warm_up(program)
+        oracle = self.begin(program)
         run = partial(self._run_schedule, program)
-        final_states: list[dict[str, float]] = []
         name_count = None
         while name_count != (name_count := len(written)):  # restart whenever new scheduling points are found
             for choices, operations in explore_schedules(
-                run, schedules, max_single=max_single, seed=repr(program)
+                run, schedules - deep_runs, max_single=max_single, deep_runs=deep_runs, seed=_seed(program)
             ):
                 if len(written) > name_count:
                     break
-                self.statistics.add(operations)
-                if violation := oracle(operations):
-                    self._confirm(program, choices.schedule, operations, violation)
-                elif (counts := subject.final_counts) not in final_states:
-                    final_states.append(counts)
-                    if len(final_states) > 1:
-                        self._check_final_state(program, choices.schedule, oracle)
+                self.check_run(program, oracle, choices, operations)
                 if budget.is_spent:
                     name_count = len(written)
                     break
+        self.end(oracle)
+
+    def check_as_pair(self, program: Program, budget: Budget) -> None:
+        """Run the schedules that the enumeration would, so that a program which it printed fails again."""
+        oracle, sequential = self.begin(program), PairChoices(1)
+        self.check_run(program, oracle, *self._run_schedule(program, sequential))
+        for preemption in sequential.alternatives:
+            if not budget.is_spent:
+                self.check_run(program, oracle, *self._run_schedule(program, PairChoices(1, preemption)))
+        self.end(oracle)
+
+    def run_alone(self, program: Program, choices: Choices) -> list[CallRecord]:
+        """Run a program in which one client makes all calls. Only a specification can reject that."""
+        oracle = self.begin(program)
+        operations = self._subject.run_concurrently(program, choices)
+        if self._create_specification_oracle:
+            self.check_run(program, oracle, choices, operations)
+        else:
+            self.statistics.add(operations)
+        return operations
+
+    def begin(self, program: Program) -> Oracle:
+        """Count a new program, and return the oracle for its runs."""
+        self.statistics.programs += 1
+        self._subject.was_hurried = False
+        self._final_states = []
+        return self._create_oracle(program)
+
+    def check_run(
+        self, program: Program, oracle: Oracle, choices: Choices, operations: Sequence[CallRecord]
+    ) -> None:
+        """Count the latest run, and raise ProgramFailed if it is a violation."""
+        counts = self._subject.final_counts
+        self.statistics.add(operations)
+        if self._create_specification_oracle:
+            self._subject.work.seconds += _SPECIFICATION_SECONDS
+        if violation := oracle(operations):
+            self._confirm(program, choices.schedule, operations, violation)
+        elif counts not in self._final_states:
+            self._final_states.append(counts)
+            if len(self._final_states) > 1:
+                self._check_final_state(program, choices.schedule, oracle)
+
+    def end(self, oracle: Oracle) -> None:
+        """Count the runs that the oracle of a program could not decide."""
         self.statistics.undecided += getattr(oracle, "undecided", 0)
 
     def _check_final_state(self, program: Program, schedule: Schedule, oracle: Oracle) -> None:
@@ -138,8 +175,9 @@ class ProgramChecker:
                 )
                 raise ProgramFailed(report, violation, interleaving)
 
-    def _warm_up(self, program: Program) -> None:
+    def warm_up(self, program: Program) -> None:
         """Find the packages and the patience that a program needs, and check that it is repeatable."""
+        self._subject.was_hurried = False
         subject, packages = self._subject, self._subject.scope.packages
         package_count = None
         while package_count != (package_count := len(packages)):
@@ -190,6 +228,11 @@ class ProgramChecker:
         if self._create_specification_oracle:
             return self._create_specification_oracle()
         return SequentialOracle(self._subject, program, self._level)
+
+
+def _seed(program: Program) -> str:
+    """Return a seed that does not depend on the addresses of arguments."""
+    return repr([[call[0] for call in client] for client in program])
 
 
 def _list_blocked(operations: Sequence[CallRecord]) -> list[str]:

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable
 from contextlib import suppress
 from dataclasses import is_dataclass
 from functools import partial
+from itertools import product
 from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Final, Union, get_args, get_origin, get_type_hints
 
@@ -55,11 +56,13 @@ _FUNCTION_NAMES: Final = frozenset(
 )
 """A parameter with such a name and no annotation gets a function."""
 _MAX_NESTING: Final = 3
+_MAX_COMBINED: Final = 3
+"""The enumeration tries all combinations of two values for up to this many arguments."""
 _SIMPLEST: Final = settings(
     database=None,
     derandomize=True,
     phases=[Phase.generate],
-    max_examples=1,
+    max_examples=6,
     deadline=None,
     suppress_health_check=list(HealthCheck),
     verbosity=Verbosity.quiet,
@@ -99,16 +102,22 @@ class CallStrategies:
 
     def __init__(self, members: Mapping[str, Member], arguments: Mapping[str, SearchStrategy[Any]]) -> None:
         self.by_member: dict[str, SearchStrategy[MethodCall]] = {}
-        self.simplest: dict[str, MethodCall] = {}
-        """One call of each member."""
+        self.examples: dict[str, list[MethodCall]] = {}
+        """A few calls of each member, with colliding arguments. The first is the simplest."""
         self.skipped: dict[str, str] = {}
         """The reason for each member that cannot be called."""
         result_types = {_find_result_type(member.function) for member in members.values()}
+        known_values = {
+            _SMALL_DOMAINS[int]: [0, 1],
+            _SMALL_DOMAINS[str]: ["a", "b"],
+            _SMALL_DOMAINS[bytes]: [b"a", b"b"],
+            _SMALL_DOMAINS[float]: [0.0, 1.0],
+        }
         for name, member in members.items():
             try:
-                strategy = _build_call_strategy(name, member.function, arguments, result_types)
-                self.simplest[name] = _find_simplest(strategy) if member.function else (name,)
-                self.by_member[name] = strategy
+                parts = _build_call_strategies(member.function, arguments, result_types)
+                self.examples[name] = [(name, *values) for values in _combine_values(parts, known_values)]
+                self.by_member[name] = st.tuples(st.just(name), *parts)
             except Exception as error:  # also from the constructor of an argument
                 reason = str(error).partition("\n")[0][:120]
                 self.skipped[name] = f"its arguments cannot be generated: {reason}"
@@ -119,27 +128,43 @@ class CallStrategies:
         self.skipped[name] = reason
 
 
-def _find_simplest(strategy: SearchStrategy[MethodCall]) -> MethodCall:
-    """Return the first example of a strategy, which is its simplest."""
-    examples: list[MethodCall] = []
+def _combine_values(
+    strategies: Sequence[SearchStrategy[Any]], known: dict[SearchStrategy[Any], list[Any]]
+) -> list[tuple[Any, ...]]:
+    """Return combinations of two values of each strategy. `known` caches the values."""
+    for strategy in strategies:
+        if strategy not in known:
+            known[strategy] = _find_values(strategy)
+    domains = [known[strategy] for strategy in strategies]
+    varied = [position for position, values in enumerate(domains) if len(values) > 1]
+    if len(varied) <= _MAX_COMBINED:
+        return list(product(*domains))
+    changes = [[], varied, *([position] for position in varied[: 2 * _MAX_COMBINED])]
+    return [tuple(values[at in changed] for at, values in enumerate(domains)) for changed in changes]
+
+
+def _find_values(strategy: SearchStrategy[Any]) -> list[Any]:
+    """Return the first example of a strategy, which is its simplest, and a short other one if it has any."""
+    examples: dict[str, Any] = {}
 
     @_SIMPLEST
     @given(strategy)
-    def collect(call: MethodCall) -> None:
-        examples.append(call)
+    def collect(value: Any) -> None:
+        examples.setdefault(repr(value), value)
 
     collect()
-    return examples[0]
+    first, *others = examples
+    return [examples[text] for text in (first, *sorted(others, key=lambda text: (len(text), text))[:1])]
 
 
-def _build_call_strategy(
-    name: str, function: Any, arguments: Mapping[str, SearchStrategy[Any]], result_types: set[Any]
-) -> SearchStrategy[MethodCall]:
-    """Return a strategy for calls of one method, or reads of one attribute."""
+def _build_call_strategies(
+    function: Any, arguments: Mapping[str, SearchStrategy[Any]], result_types: set[Any]
+) -> list[SearchStrategy[Any]]:
+    """Return a strategy for each argument of a method. An attribute has none."""
     if function is None:
-        return st.just((name,))
+        return []
     hints = _get_hints(function)
-    parts: list[SearchStrategy[Any]] = [st.just(name)]
+    parts: list[SearchStrategy[Any]] = []
     optional: list[SearchStrategy[Any]] = []
     keywords: dict[str, SearchStrategy[Any]] = {}
     for parameter in _list_parameters(function):
@@ -158,7 +183,7 @@ def _build_call_strategy(
         else:
             parts += [*optional, strategy]
             optional = []
-    return st.tuples(*parts, *([st.fixed_dictionaries(keywords).map(Keywords)] if keywords else []))
+    return [*parts, st.fixed_dictionaries(keywords).map(Keywords)] if keywords else parts
 
 
 def _list_parameters(function: Any) -> list[inspect.Parameter]:

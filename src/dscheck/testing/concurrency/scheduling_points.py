@@ -6,7 +6,7 @@ import dis
 import sys
 from collections.abc import Callable
 from types import CodeType, FrameType
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.user_frames import library_folders
 from dscheck.testing.concurrency.module_state import ModuleState
@@ -23,6 +23,7 @@ _LOCAL_OPCODES: Final = frozenset(
         *("BUILD_LIST", "BUILD_MAP", "BUILD_STRING", "BUILD_TUPLE", "IS_OP", "UNARY_NOT", "TO_BOOL"),
         *("DELETE_FAST", "LOAD_CLOSURE", "LOAD_CONST", "LOAD_SMALL_INT", "RETURN_CONST", "RETURN_VALUE"),
         *("CHECK_EXC_MATCH", "POP_EXCEPT", "PUSH_EXC_INFO", "RERAISE", "RAISE_VARARGS"),
+        "LOAD_SPECIAL",
     }
 )
 """Instructions that access only their own frame."""
@@ -51,12 +52,14 @@ class SchedulingPoints:
         self.reads: dict[int, str] = {}
         """Instructions that only read an attribute or a non-local variable, with its name."""
         self.writes: dict[int, str] = {}
+        self.imports = False
         for instruction in dis.get_instructions(code):
             name, offset = instruction.opname, instruction.offset
             if name in _READS and not _REFLECTIVE_NAMES.intersection(code.co_names):
                 self.reads[offset] = str(instruction.argval)
             elif name not in _LOCAL_OPCODES and not name.startswith(_LOCAL_OPCODE_PREFIXES):
                 self.unconditional.add(offset)
+            self.imports |= name == "IMPORT_NAME"
             if name in _WRITES:
                 self.writes[offset] = str(instruction.argval)
         if self.reads and not self.unconditional:  # so that even calls which only read can overlap
@@ -82,10 +85,21 @@ class TraceScope:
         location of each called function, because a function's first call may lack opcode events.
         """
         self.module_state = ModuleState()
+        self.used_names: dict[str, None] = {}
+        """The names of the traced functions, and of the attributes and globals that they mention."""
+        self.namespaces: dict[int, dict[str, Any]] = {}
+        """The globals of the traced functions, by id."""
+        self.imports = False
+        """Whether a traced function has an import statement."""
         self._prepare = prepare
         self._included: set[str] = set()
         self._cache: dict[int, tuple[SchedulingPoints | None, CodeType]] = {}
         """Keyed by id, because hashing a code object is slow. Holding the code keeps its id from reuse."""
+
+    @property
+    def name_count(self) -> int:
+        """A number that grows whenever more is known about the code."""
+        return len(self.written_names) + len(self.used_names)
 
     def include(self, module: str) -> None:
         """Trace a module and its submodules, even if they belong to the standard library."""
@@ -102,6 +116,10 @@ class TraceScope:
             package = str(frame.f_globals.get("__name__")).partition(".")[0]
             if entry[0] and package not in sys.stdlib_module_names:
                 self.module_state.watch(frame, set(entry[0].writes.values()))
+            if entry[0]:
+                self.used_names |= dict.fromkeys((code.co_name, *code.co_names))
+                self.namespaces[id(frame.f_globals)] = frame.f_globals
+                self.imports |= entry[0].imports
         return entry[0]
 
     def discover(self, frame: FrameType, *_: object) -> None:

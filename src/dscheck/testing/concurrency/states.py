@@ -45,12 +45,15 @@ class Fingerprint(NamedTuple):
     """False if some state may be hidden, such as in a file, a generator or an object written in C."""
 
 
-def take_fingerprint(instance: object, scope: TraceScope) -> Fingerprint:
-    """Return the current state. States that are equal up to the addresses of objects have equal prints."""
+def take_fingerprint(instance: object, locks: list[object], scope: TraceScope) -> Fingerprint:
+    """Return the current state, without the addresses of objects.
+
+    `locks` numbers the locks of one run by their positions, and is extended with those that are new.
+    """
     trace = sys.gettrace()
     sys.settrace(None)  # an ordered dict calls the `__hash__` of its keys
     try:
-        walk = _Walk(scope)
+        walk = _Walk(scope, locks)
         walk.add_all([instance])
         for names in list(scope.namespaces.values()):
             walk.add_names(names)
@@ -62,13 +65,13 @@ def take_fingerprint(instance: object, scope: TraceScope) -> Fingerprint:
 class _Walk:
     """A breadth-first traversal that lists values, and numbers the other objects."""
 
-    def __init__(self, scope: TraceScope) -> None:
+    def __init__(self, scope: TraceScope, locks: list[object]) -> None:
         self.data: list[object] = []
         self.held: list[int] = []
         self.is_complete = not scope.imports and _OPEN_NAMES.isdisjoint(scope.used_names)
         self._names = scope.used_names
         self._seen: dict[int, tuple[int, object]] = {}
-        self._lock_count = 0
+        self._locks = locks
 
     def add_names(self, namespace: Any) -> None:
         """Add the variables of a module that traced code mentions."""
@@ -100,8 +103,10 @@ class _Walk:
     def _list_parts(self, value: Any) -> list[object]:
         cls = type(value)
         if issubclass(cls, PatchedLock):
-            self._lock_count += 1
-            self.held += [] if value.is_free() else [self._lock_count]
+            if value not in self._locks:
+                self._locks.append(value)
+            if not value.is_free():
+                self.held.append(self._locks.index(value))
             return []
         if issubclass(cls, logging.Logger | asyncio.AbstractEventLoop):
             return []

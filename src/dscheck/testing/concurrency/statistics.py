@@ -5,9 +5,32 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
+from typing import NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.operations import EXIT, IN_PLACE_OPERATORS, ITERATE, LAST, SETTER, CallRecord
+
+
+class Coverage(NamedTuple):
+    """How much of the enumeration was done. A case is two calls in a state, of which one is preempted."""
+
+    pairs: int
+    """The pairs of members of which each was preempted by the other in some case."""
+    all_pairs: int
+    cases: int
+    all_cases: int
+    states: int
+
+    @property
+    def is_complete(self) -> bool:
+        return self.cases == self.all_cases
+
+    def __str__(self) -> str:
+        return (
+            f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods, "
+            f"in {self.cases:,} of {plural(self.all_cases, 'case')} from {plural(self.states, 'state')}"
+        )
 
 
 class CallStatistics:
@@ -80,12 +103,15 @@ class CallStatistics:
             doubt = Doubt(
                 "every call returned None", "add a method that returns the state, or name it in methods="
             )
+        parts = {"raised": raised, "overlapping pairs": self._overlaps}
+        if blocked := self._blocked.total():
+            parts["blocked forever as in a sequential run"] = blocked
         return Account(
             left_out=tuple(self._list_omissions(members)),
             exercised=(
                 Exercise("program", self.programs),
                 Exercise("schedule", self.schedules),
-                Exercise("call", calls, {"raised": raised, "overlapping pairs": self._overlaps}),
+                Exercise("call", calls, parts),
             ),
             untested=(doubt,) if doubt else (),
         )

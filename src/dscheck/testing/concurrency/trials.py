@@ -1,4 +1,4 @@
-"""The driver of a concurrency test: generates programs, explores their schedules and shrinks failures."""
+"""The driver of a concurrency test: enumerates pairs of calls, and then generates programs."""
 
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ from dscheck.common.account import Account, Doubt, Omission, check_strictness
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.specifications.specification import Specification
+from dscheck.testing.concurrency.budget import Budget, convert_runs
 from dscheck.testing.concurrency.clients import NeedsLoop
+from dscheck.testing.concurrency.enumeration import PairSearch
 from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.linearization import Criterion
 from dscheck.testing.concurrency.members import find_members, has_assertions, has_member, list_unused_members
@@ -25,9 +27,10 @@ from dscheck.testing.concurrency.object_graph import analyze
 from dscheck.testing.concurrency.operations import ENTER, ITERATE, Program
 from dscheck.testing.concurrency.oracles import NondeterminismError, create_specification_oracle
 from dscheck.testing.concurrency.patching import patch_primitives
-from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed, TimeBudget
+from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed
 from dscheck.testing.concurrency.programs import CallStrategies, build_program_strategy
 from dscheck.testing.concurrency.scheduling_points import TraceScope
+from dscheck.testing.concurrency.statistics import Coverage
 from dscheck.testing.vacuity import require_nonvacuous
 
 Test = Callable[..., Any]
@@ -54,7 +57,7 @@ class Options(TypedDict, total=False):
     schedules: int
     """The maximum number of schedules per program. The default is 100."""
     seconds: float
-    """The budget of CPU time. The default is 7, or 300 if `settings` or `schedules` is given."""
+    """The budget of work, in nominal CPU seconds. The default is 7, or 300 with `settings` or `schedules`."""
     cancel: bool
     """Whether a waiting asyncio client may be cancelled. The default is False."""
     settings: settings
@@ -84,6 +87,8 @@ _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search."""
 _MIN_PROGRAMS: Final = 20
 """One generated program gets at most this fraction of the budget."""
+_PAIRS_SHARE: Final = 0.7
+"""The part of the budget that may go to the enumeration."""
 _ARGUMENTS_REMEDY: Final = (
     "annotate its parameters, or give strategies, as in "
     "arguments={'size': hypothesis.strategies.integers(1, 3)}"
@@ -156,7 +161,9 @@ class _TestRunner:
         options = self._options = _DEFAULT_OPTIONS | given_options
         is_sized = given_options.keys() & {"settings", "schedules"} or settings().max_examples > 100
         self._seconds = options.get("seconds", _SIZED_SECONDS if is_sized else _DEFAULT_SECONDS)
-        self._budget = TimeBudget(self._seconds)
+        self._budget = Budget(subject.work, self._seconds)
+        subject.work.limit_time(self._seconds)
+        self._coverage: list[Coverage] = []
         self._was_cut = False
         self._subject, self._is_async_test = subject, inspect.iscoroutinefunction(test)
         self._id = "".join(
@@ -208,7 +215,12 @@ class _TestRunner:
             phases = self._plan_phases()
             try:
                 for phase in phases:
-                    self._check_fixed(phase, examples, self._seconds / len(phases))
+                    self._check_examples(phase, examples, self._seconds / len(phases))
+                share = self._budget.remaining * _PAIRS_SHARE / len(phases)
+                self._coverage = [self._check_pairs(phase, share) for phase in phases]
+                share = self._budget.remaining / 2 / len(phases)
+                for phase in phases:
+                    self._check_self_pairs(phase, share)
                 for phase in phases:
                     self._check_generated(phase, self._budget.remaining / (len(phases) - phases.index(phase)))
                 break
@@ -216,7 +228,8 @@ class _TestRunner:
                 self._subject.loop_members.add(signal.args[0])
         account = self._build_account(phases)
         require_nonvacuous(self._name, account)
-        rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), *account.doubt_rows()))
+        covered = ("covered", "; ".join(map(str, self._coverage)))
+        rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), covered, *account.doubt_rows()))
         return "\n".join([f"{self._name}: no violation found", *rows])
 
     def _plan_phases(self) -> list[_Phase]:
@@ -240,42 +253,64 @@ class _TestRunner:
         self._checker.advice = _THREADS_ADVICE if subject.loop_members and not phase.are_tasks else ""
         phase.members[:] = [name for name in phase.members if name in self._calls.by_member]
 
-    def _check_fixed(self, phase: _Phase, examples: Sequence[Program], seconds: float) -> None:
-        """Check the examples, and then each member against itself."""
+    def _check_examples(self, phase: _Phase, examples: Sequence[Program], seconds: float) -> None:
         self._enter(phase)
-        options, schedules, check = self._options, self._options["schedules"], self._checker.check
+        schedules, work = self._options["schedules"], self._subject.work
         for program in examples:
-            check(program, schedules, TimeBudget(seconds), max_single=schedules * 10)
+            self._checker.check(program, schedules, Budget(work, seconds), max_single=schedules * 10)
+            self._checker.check_as_pair(program, Budget(work, seconds))
+
+    def _check_pairs(self, phase: _Phase, seconds: float) -> Coverage:
+        """Run the enumeration. It gets no more runs than the options allow the generated programs."""
+        self._enter(phase)
+        options, examples = self._options, self._calls.examples
         for name in list(phase.members):
-            share = TimeBudget(seconds / 2 / len(phase.members))
             try:
-                check([[self._calls.simplest[name]]] * 2, schedules, share, max_single=schedules * 10)
+                self._checker.warm_up([[examples[name][0]]] * 2)
             except NondeterminismError:  # an attribute may be a random name or the path of a temporary file
                 if self._members[name].function or options["methods"] or len(phase.members) == 1:
                     raise
                 self._calls.skip(name, "its value differs between instances")
                 phase.members.remove(name)
+        runs = options["schedules"] * (options.get("settings") or settings()).max_examples
+        calls = {name: examples[name] for name in phase.members}
+        search = PairSearch(self._subject, self._checker, calls, options["calls"])
+        coverage = search.run(Budget(self._subject.work, min(seconds, convert_runs(runs))))
+        if search.failures:
+            first, *others = search.failures.values()
+            raise first.add_others(others)
+        return coverage
+
+    def _check_self_pairs(self, phase: _Phase, seconds: float) -> None:
+        """Check each member against itself, with more preemptions."""
+        self._enter(phase)
+        schedules = self._options["schedules"]
+        for name in phase.members:
+            share = Budget(self._subject.work, seconds / len(phase.members))
+            self._checker.check(
+                [self._calls.examples[name][:1]] * 2, schedules, share, max_single=schedules * 10
+            )
 
     def _check_generated(self, phase: _Phase, seconds: float) -> None:
         self._enter(phase)
-        options, budget = self._options, TimeBudget(seconds)
+        options, work = self._options, self._subject.work
+        budget = Budget(work, seconds)
         results: dict[str, ProgramFailed | None] = {}  # shrinking requires that a program repeats its result
-        shrinking: list[TimeBudget] = []
+        shrinking: list[Budget] = []
 
         def attempt(program: Program) -> None:
             if (key := repr(program)) not in results:
-                # Hypothesis may spend the whole budget on its first example, for which it parses modules
                 if not shrinking and budget.is_spent and len(results) >= _MIN_PROGRAMS // 4:
                     raise _Abort
                 results[key] = None
                 try:
                     if not shrinking or not shrinking[0].is_spent:
                         self._checker.check(
-                            program, options["schedules"], TimeBudget(seconds / _MIN_PROGRAMS)
+                            program, options["schedules"], Budget(work, seconds / _MIN_PROGRAMS)
                         )
                 except ProgramFailed as failure:
                     results[key] = failure
-                    shrinking.append(TimeBudget(self._seconds))
+                    shrinking.append(Budget(work, self._seconds))
                 except Exception as error:
                     raise _Abort(error) from None
             if failed := results[key]:
@@ -286,10 +321,12 @@ class _TestRunner:
             max_examples = min(max_examples, _MAX_THREADED_PROGRAMS)
         calls = [self._calls.by_member[name] for name in phase.members]
         strategy = build_program_strategy(calls, clients=options["clients"], calls=options["calls"])
-        attempt.__name__ = attempt.__qualname__ = self._id  # the key in Hypothesis's example database
+        attempt.__name__ = attempt.__qualname__ = self._id  # part of Hypothesis's seed
         search = settings(
             options.get("settings") or settings(max_examples=max_examples),
             deadline=None,
+            derandomize=True,
+            database=None,
             report_multiple_bugs=False,
             verbosity=Verbosity.quiet,
             phases=[one for one in Phase if one is not Phase.explain],
@@ -322,7 +359,7 @@ class _TestRunner:
         account += Account(
             left_out=tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
         )
-        is_too_short = self._was_cut and statistics.schedules < 2 * statistics.programs + _MIN_PROGRAMS
+        is_too_short = self._was_cut and statistics.schedules < statistics.programs + _MIN_PROGRAMS
         return account + Account(
             left_out=tuple(
                 Omission(
@@ -345,8 +382,12 @@ class _TestRunner:
             yield f"lost updates of {', '.join(sorted(inexact))} do no harm (name them in methods= to check)"
         if ITERATE in self._calls.by_member:
             yield "an iteration may yield any items, but must not raise"
-        if self._was_cut:
+        if self._subject.work.was_timed_out:
+            yield "a clock ended the slow search, which may end elsewhere next time (seconds=)"
+        elif self._was_cut:
             yield f"the search ended at its budget of {self._seconds:g} s (seconds=)"
+        if not all(coverage.is_complete for coverage in self._coverage):
+            yield "the cases that the budget left out have no race (seconds=, schedules=)"
         for error in self._subject.background_errors.values():
             yield f"it does no harm that a thread of the object ended with {error!r}"
 
