@@ -5,8 +5,8 @@ from __future__ import annotations
 from time import monotonic, process_time
 from typing import Final
 
-_RUN_SECONDS: Final = 700e-6
-_STEP_SECONDS: Final = 12e-6
+_RUN_SECONDS: Final = 900e-6
+_STEP_SECONDS: Final = 15e-6
 _CPU_FACTOR: Final = 4
 """A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
 _WALL_CLOCK_FACTOR: Final = 20

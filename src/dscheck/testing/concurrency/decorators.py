@@ -33,7 +33,7 @@ def linearizable(test: Test | None = None, /, **options: Unpack[Options]) -> Tes
         def test_cache() -> Cache:
             return Cache()
 
-    Hypothesis generates small programs, and each runs under many interleavings. The results are compared with
+    Pairs of calls, and then generated programs, run under many interleavings. The results are compared with
     those of running the same calls sequentially. Clients are threads for plain methods, and asyncio tasks for
     `async def` ones or if the test is `async def`. A pass prints what was checked and left out.
 

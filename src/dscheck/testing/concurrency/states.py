@@ -10,6 +10,7 @@ import threading
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Iterable
 from functools import cache, partial
+from itertools import islice
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any, Final, NamedTuple
 
@@ -95,7 +96,8 @@ class _Walk:
                 self._seen[id(value)] = len(self._seen), value
                 parts = self._list_parts(value)
                 data.append((cls.__name__, len(parts)))
-                pending += parts
+                self.is_complete &= len(parts) <= _MAX_ITEMS
+                pending += parts[:_MAX_ITEMS]
 
     def _list_named(self, namespace: Any) -> list[object]:
         return [part for name in self._names if name in namespace for part in (name, namespace[name])]
@@ -133,9 +135,9 @@ class _Walk:
         if issubclass(cls, dict):
             pairs = OrderedDict.items(value) if issubclass(cls, OrderedDict) else dict.items(value)
             factory = [defaultdict.default_factory.__get__(value)] if issubclass(cls, defaultdict) else []  # type: ignore[attr-defined]
-            return [*factory, *(part for pair in pairs for part in pair)]
+            return [*factory, *(part for pair in islice(pairs, _MAX_ITEMS) for part in pair)]
         base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
-        items = list(base.__iter__(value)) if base else []
+        items = list(islice(base.__iter__(value), _MAX_ITEMS + 1)) if base else []
         if base not in (set, frozenset):
             return items
         if all(type(item) in _ATOMS for item in items):

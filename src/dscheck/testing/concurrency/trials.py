@@ -261,7 +261,7 @@ class _TestRunner:
             self._checker.check_as_pair(program, Budget(work, seconds))
 
     def _check_pairs(self, phase: _Phase, seconds: float) -> Coverage:
-        """Run the enumeration. It gets no more runs than the options allow the generated programs."""
+        """Run the enumeration. It gets at most half the runs that the options allow the generated programs."""
         self._enter(phase)
         options, examples = self._options, self._calls.examples
         for name in list(phase.members):
@@ -275,7 +275,7 @@ class _TestRunner:
         runs = options["schedules"] * (options.get("settings") or settings()).max_examples
         calls = {name: examples[name] for name in phase.members}
         search = PairSearch(self._subject, self._checker, calls, options["calls"])
-        coverage = search.run(Budget(self._subject.work, min(seconds, convert_runs(runs))))
+        coverage = search.run(Budget(self._subject.work, min(seconds, convert_runs(runs // 2))))
         if search.failures:
             first, *others = search.failures.values()
             raise first.add_others(others)
