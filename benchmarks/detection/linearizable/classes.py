@@ -12,7 +12,7 @@ from typing import Final
 from benchmarks.detection.linearizable.kinds import EXTRA_STATE, EXTRAS, Kind, Method
 
 BUGS: Final = ("removed", "starts late", "ends early", "split")
-_ATTRIBUTES: Final = "data total other label notes is_on tags limit lock".split()
+_ATTRIBUTES: Final = ("data", "total", "other", "label", "notes", "is_on", "tags", "limit", "lock")
 _LOCKS: Final = ("threading.Lock()", "threading.RLock()", "threading.Condition()", "threading.Semaphore()")
 _TASK_LOCKS: Final = ("asyncio.Lock()", "asyncio.Semaphore()")
 _PREAMBLES: Final = ("", "", "", 'log.debug("called")', "self._require_open()")
@@ -66,7 +66,7 @@ class Style:
 
 
 def generate_twins(kind: Kind, size: int, random: Random, *, are_tasks: bool) -> tuple[str, str]:
-    """Return two modules whose `create` returns an object of about `size` methods: correct, and with a race."""
+    """Return two modules whose `create` returns an object of about `size` methods: correct, and racy."""
     victim = random.choice([method for method in kind.methods if method.race])
     needed = [one for one in kind.methods if one is victim or one.name in victim.race.split()]
     related = [method for method in kind.methods if method not in needed]

@@ -23,7 +23,7 @@ STANDARD: Final = {
     "asyncio": "Lock() Semaphore(1) BoundedSemaphore(2) Event() Condition() Barrier(2) Queue(1) "
     "LifoQueue(2) PriorityQueue()",
 }
-"""The synchronisation classes of the standard library. `threading.Lock` and `SimpleQueue` are written in C."""
+"""The synchronisation classes of the standard library, except those that are written in C."""
 NAMES: Final = (
     *(f"{kind}_{clients}" for kind in KINDS for clients in ("threads", "tasks")),
     *(f"standard_{module}" for module in STANDARD),

@@ -107,7 +107,7 @@ class _Walk:
         if issubclass(cls, PatchedLock):
             if value not in self._locks:
                 self._locks.append(value)
-            if not value.is_free():
+            if not value._is_free():
                 self.held.append(self._locks.index(value))
             return []
         if issubclass(cls, logging.Logger | asyncio.AbstractEventLoop):
