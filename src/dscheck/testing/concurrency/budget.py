@@ -9,10 +9,10 @@ _RUN_SECONDS: Final = 900e-6
 _STEP_SECONDS: Final = 15e-6
 _CPU_FACTOR: Final = 4
 """A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
-_WALL_CLOCK_FACTOR: Final = 20
-"""The same in wall-clock time, because calls may wait for a disk."""
+_WALL_CLOCK_FACTOR: Final = 10
+"""It ends after this multiple of that limit in wall-clock time, because calls may wait for a disk."""
 _STARTUP_SECONDS: Final = 10.0
-"""Added to both, for imports and for the first use of Hypothesis."""
+"""Added to the limit of CPU time, for imports and for the first use of Hypothesis."""
 
 
 class Work:
@@ -30,8 +30,8 @@ class Work:
 
     def limit_time(self, seconds: float) -> None:
         """Spend all budgets once the test has taken far longer than these nominal seconds should."""
-        self._cpu_end = process_time() + seconds * _CPU_FACTOR + _STARTUP_SECONDS
-        self._wall_end = monotonic() + seconds * _WALL_CLOCK_FACTOR + _STARTUP_SECONDS
+        limit = seconds * _CPU_FACTOR + _STARTUP_SECONDS
+        self._cpu_end, self._wall_end = process_time() + limit, monotonic() + limit * _WALL_CLOCK_FACTOR
 
     def check_time(self) -> bool:
         """Return whether the limit of time has passed, and remember that."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from itertools import product
 from typing import Final, NamedTuple, TypeVar
 
@@ -26,6 +25,8 @@ _FAILURE_SHARE: Final = 0.4
 """After the first failure, the part of the remaining budget that may go to finding others."""
 _MAX_OBSERVED: Final = 6
 """For each pair of methods, the number of unexpected final states that are examined with a third call."""
+_ITEM_SECONDS: Final = 1.5e-6
+"""The nominal work of one item of a fingerprint."""
 
 Prefix = tuple[int, ...]
 """Calls, by their numbers."""
@@ -80,7 +81,8 @@ class PairSearch:
         self.failures: dict[frozenset[str], ProgramFailed] = {}
         self._subject, self._checker, self._max_calls = subject, checker, max_calls
         self._calls = [call for examples in calls.values() for call in examples]
-        self._observe = partial(take_fingerprint, scope=subject.scope)
+        self._keys = [repr(call[1:2]) for call in self._calls]
+        """The first argument of each call, which is often a key."""
         self._probes: dict[tuple[Prefix, int], _Probe] = {}
         self._sequential: dict[_Case, _Run] = {}
         self._waits: dict[int, bool] = {}
@@ -173,9 +175,14 @@ class PairSearch:
         )
         return probe
 
+    def _observe(self, instance: object, locks: list[object]) -> Fingerprint:
+        fingerprint = take_fingerprint(instance, locks, self._subject.scope)
+        self._subject.work.seconds += len(fingerprint.data) * _ITEM_SECONDS
+        return fingerprint
+
     def _classify(self, case: _Case) -> Hashable:
         first, second = (self._probes[case.prefix, number].behaviour for number in case[1:])
-        return first, second, repr(self._calls[case.first][1:2]) == repr(self._calls[case.second][1:2])
+        return first, second, self._keys[case.first] == self._keys[case.second]
 
     def _name_pair(self, case: _Case) -> frozenset[str]:
         return frozenset(self._calls[number][0] for number in case[1:])

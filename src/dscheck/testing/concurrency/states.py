@@ -9,7 +9,7 @@ import sys
 import threading
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Iterable
-from functools import cache, partial
+from functools import lru_cache, partial
 from itertools import islice
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any, Final, NamedTuple
@@ -160,7 +160,7 @@ class _Walk:
         return [*self._list_named(vars(value)), *(value.__bases__ if issubclass(cls, type) else ())]
 
 
-@cache
+@lru_cache(maxsize=256)
 def _is_transparent(cls: type) -> bool:
     """Return whether the items and attributes of an instance are all of its state."""
     return all(

@@ -261,7 +261,7 @@ class _TestRunner:
             self._checker.check_as_pair(program, Budget(work, seconds))
 
     def _check_pairs(self, phase: _Phase, seconds: float) -> Coverage:
-        """Run the enumeration. It gets at most half the runs that the options allow the generated programs."""
+        """Run the enumeration. It gets at most half the runs that generated programs may have."""
         self._enter(phase)
         options, examples = self._options, self._calls.examples
         for name in list(phase.members):
