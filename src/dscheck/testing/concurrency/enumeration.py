@@ -21,7 +21,7 @@ _T = TypeVar("_T")
 _MAX_PREFIX: Final = 2
 _PROBE_SHARE: Final = 0.3
 """The part of the budget that may go to finding states."""
-_FAILURE_SHARE: Final = 0.4
+_FAILURE_SHARE: Final = 0.25
 """After the first failure, the part of the remaining budget that may go to finding others."""
 _MAX_OBSERVED: Final = 6
 """For each pair of methods, the number of unexpected final states that are examined with a third call."""
