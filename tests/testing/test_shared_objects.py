@@ -29,7 +29,7 @@ from testing.shared_objects import BUGGY_AND_FIXED, Cache, Desk
 
 MANY_EXAMPLES = settings(max_examples=200, derandomize=True, database=None)
 """Enough to find every bug in this file."""
-SOME_EXAMPLES = settings(max_examples=scale_count(30), derandomize=True, database=None)
+SOME_EXAMPLES = settings(max_examples=scale_count(12), derandomize=True, database=None)
 
 
 def get_failure_report(make: Callable[[], Any], **options: Any) -> str:

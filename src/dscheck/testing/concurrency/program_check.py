@@ -28,7 +28,7 @@ from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 from dscheck.testing.concurrency.statistics import CallStatistics
 from dscheck.testing.concurrency.virtual_time import FULL_PATIENCE
 
-_SPECIFICATION_SECONDS: Final = 1e-3
+_SPECIFICATION_SECONDS: Final = 2e-3
 """The nominal work of checking one run against a specification."""
 _DEEP_SHARE: Final = 5
 """One in this many schedules of a program is left to PCT."""

@@ -107,7 +107,7 @@ class CallStrategies:
         self.skipped: dict[str, str] = {}
         """The reason for each member that cannot be called."""
         result_types = {_find_result_type(member.function) for member in members.values()}
-        known_values = {
+        known_values: dict[SearchStrategy[Any], list[Any]] = {
             _SMALL_DOMAINS[int]: [0, 1],
             _SMALL_DOMAINS[str]: ["a", "b"],
             _SMALL_DOMAINS[bytes]: [b"a", b"b"],

@@ -103,7 +103,7 @@ class _Walk:
         return [part for name in self._names if name in namespace for part in (name, namespace[name])]
 
     def _list_parts(self, value: Any) -> list[object]:
-        cls = type(value)
+        cls: Any = type(value)
         if issubclass(cls, PatchedLock):
             if value not in self._locks:
                 self._locks.append(value)
@@ -134,7 +134,9 @@ class _Walk:
         cls = type(value)
         if issubclass(cls, dict):
             pairs = OrderedDict.items(value) if issubclass(cls, OrderedDict) else dict.items(value)
-            factory = [defaultdict.default_factory.__get__(value)] if issubclass(cls, defaultdict) else []  # type: ignore[attr-defined]
+            factory = (
+                [object.__getattribute__(value, "default_factory")] if issubclass(cls, defaultdict) else []
+            )
             return [*factory, *(part for pair in islice(pairs, _MAX_ITEMS) for part in pair)]
         base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
         items = list(islice(base.__iter__(value), _MAX_ITEMS + 1)) if base else []
