@@ -317,3 +317,17 @@ def test_a_drained_queue_that_lost_jobs_needs_no_search() -> None:
     result = verify(timed, model="unordered-queue")
     assert result.verdict is Verdict.VIOLATED
     assert result.level_result("linearizable").implied_by == "exactly-once"
+
+
+@pytest.mark.parametrize(("items", "status"), [([], 1), ([1], 1), ([1, 2], 0)])
+def test_a_serializable_database_must_keep_its_writes(items, status: int, tmp_path: Path) -> None:
+    with Recorder(tmp_path / "history.jsonl") as recorder:
+        for item in (1, 2):
+            with recorder.transaction(process=item) as transaction:
+                transaction.append("x", item)
+        recorder.note("power")
+        transaction = recorder.transaction(process=3)
+        transaction.annotate("final", True)
+        with transaction:
+            transaction.read("x", items)
+    assert check_run(recorder.path, JsonLinesSystem, "serializable").exit_code == status

@@ -9,6 +9,7 @@ from pathlib import Path
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_with_and
+from dscheck.common.verdict import Verdict
 from dscheck.consistency import databases
 from dscheck.consistency.implications import propagate_verdicts
 from dscheck.consistency.isolation.bank import BANK_LEVELS
@@ -60,9 +61,12 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
         result = _include_level(default, history, requested)
     except DscheckError:  # the history itself is valid: the default check accepted it
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
+    further = _list_further_levels(result.datatype, requested)
+    if (diverged := _find_lost_writes(result, history, requested)) is not None:
+        result, further = diverged, (*further, "eventual")
     return replace(
         result,
-        requested_levels=tuple(dict.fromkeys((requested, *_list_further_levels(result.datatype, requested)))),
+        requested_levels=tuple(dict.fromkeys((requested, *further))),
         remarks=tuple(filter(None, [databases.get_remark(name)])),
     )
 
@@ -74,6 +78,22 @@ def _list_further_levels(datatype: str, requested: str) -> tuple[str, ...]:
     if datatype == "log" and requested in ("linearizable", "sequentially-consistent"):
         return ("at-least-once",)  # a poll may always return nothing
     return ()
+
+
+def _find_lost_writes(result: Verification, history: History, requested: str) -> Verification | None:
+    """Return the results with `eventual`, if the final reads after a fault violate it.
+
+    A level without real time, such as serializability, can order those reads before the lost writes.
+    """
+    if history.final is None or not history.events or result.abort_reason:
+        return None
+    if result.level_result(requested).verdict is Verdict.VIOLATED:
+        return None
+    with suppress(DscheckError):  # it does not apply to the data type
+        extended = _include_level(result, history, "eventual")
+        if extended.level_result("eventual").verdict is Verdict.VIOLATED:
+            return extended
+    return None
 
 
 def _find_consistency_name(system: type[System], level: str) -> str | None:
