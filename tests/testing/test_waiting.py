@@ -94,7 +94,7 @@ def test_class_of_asyncio_passes(name, cancel):
         return getattr(asyncio, name)(*ASYNCIO_CLASSES[name])
 
     first = [[("wait",)], [("__enter__",)]] if name == "Condition" else ()
-    assert_passes(create, 10, first, cancel=cancel)
+    assert_passes(create, 10, first, cancel=cancel, seconds=1)
 
 
 @pytest.mark.parametrize("name", CORRECT)

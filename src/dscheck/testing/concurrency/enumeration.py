@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product
+from statistics import median_low
 from typing import Final, NamedTuple, TypeVar
 
 from dscheck.testing.concurrency.budget import Budget
@@ -52,6 +53,8 @@ class _Probe:
     """Roughly the path that it took. Cases with new behaviours come first."""
     footprint: Footprint | None
     is_atomic: bool
+    unlocked_steps: int
+    """The number of steps before which it held no thread lock."""
     name_count: int
     """The number of known names at the time, on which choices and fingerprints depend."""
 
@@ -94,7 +97,11 @@ class PairSearch:
         work, numbers = self._subject.work, range(len(self._calls))
         probing = Budget(work, budget.remaining * _PROBE_SHARE)
         prefixes, state_count = self._find_states(probing)
-        cases = _interleave(map(_Case._make, product(prefixes, numbers, numbers)), self._classify)
+        cases = list(map(_Case._make, product(prefixes, numbers, numbers)))
+        usual = median_low(probe.unlocked_steps for probe in self._probes.values())
+        # a call that does more without a lock than most others is the likeliest to have a race
+        cases.sort(key=lambda case: self._probes[case.prefix, case.first].unlocked_steps <= usual)
+        cases = _interleave(cases, self._classify)
         checked: list[_Case] = []
         is_failing = False
         for case in cases:
@@ -171,6 +178,7 @@ class PairSearch:
             (last.call[0], len(choices.alternatives), is_changed, _classify_outcome(last)),
             footprint,
             is_atomic=is_alone and not choices.alternatives,
+            unlocked_steps=sum(not state.held for state in choices.states.values()),
             name_count=name_count,
         )
         return probe

@@ -32,6 +32,8 @@ _READS: Final = {"LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_NAME", "LOAD_D
 _WRITES: Final = {"STORE_ATTR", "STORE_GLOBAL", "STORE_NAME", "STORE_DEREF", "DELETE_ATTR", "DELETE_GLOBAL"}
 _REFLECTIVE_NAMES: Final = {"setattr", "delattr", "vars", "globals", "__dict__", "__setattr__"}
 """Code that uses these can write attributes and globals without a visible store instruction."""
+_SUBCLASS_CHECKS: Final = {"__subclasshook__", "_check_methods"}
+"""`isinstance` runs these once in a process, so tracing them would make a test depend on earlier ones."""
 
 
 def is_library_file(file: str) -> bool:
@@ -111,7 +113,8 @@ class TraceScope:
         """Return the scheduling points of a frame's function, or None if a call of it is one step."""
         code = frame.f_code
         if (entry := self._cache.get(id(code))) is None:
-            is_traced = self._admit(str(frame.f_globals.get("__name__")), code.co_filename)
+            module = str(frame.f_globals.get("__name__"))
+            is_traced = code.co_name not in _SUBCLASS_CHECKS and self._admit(module, code.co_filename)
             entry = self._cache[id(code)] = (SchedulingPoints(code) if is_traced else None, code)
             package = str(frame.f_globals.get("__name__")).partition(".")[0]
             if entry[0] and package not in sys.stdlib_module_names:
