@@ -19,8 +19,7 @@ with pytest.MonkeyPatch.context() as patch:
 @pytest.mark.parametrize("name", ["queue_threads", "lease_tasks"])
 def test_only_the_racy_twin_fails_and_in_the_same_way_each_time(name: str, tmp_path: Path) -> None:
     correct, racy = section.write_cases(name, tmp_path, 0, quick=True)
-    for case in (correct, racy):
-        case.path.write_text(case.path.read_text() + "\nOPTIONS = {'seconds': 0.7}\n")
+    correct.path.write_text(correct.path.read_text() + "\nOPTIONS = {'seconds': 0.7}\n")
     with CommandLine() as dscheck, section.start_child(dscheck, "1") as first:
         passed, failed = section.run_case(correct, first), section.run_case(racy, first)
         with section.start_child(dscheck, "2") as second:

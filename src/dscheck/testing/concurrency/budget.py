@@ -7,6 +7,7 @@ from typing import Final
 
 _RUN_SECONDS: Final = 900e-6
 _STEP_SECONDS: Final = 15e-6
+_LOOP_SECONDS: Final = 1e-3
 _CPU_FACTOR: Final = 4
 """A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
 _WALL_CLOCK_FACTOR: Final = 10
@@ -24,9 +25,9 @@ class Work:
         """Whether a clock, and not the count of work, has ended the search."""
         self._cpu_end = self._wall_end = float("inf")
 
-    def add_run(self, steps: int) -> None:
+    def add_run(self, steps: int, *, has_loop: bool) -> None:
         """Count one run of a program, in which threads passed this many scheduling points."""
-        self.seconds += _RUN_SECONDS + steps * _STEP_SECONDS
+        self.seconds += _RUN_SECONDS + steps * _STEP_SECONDS + (_LOOP_SECONDS if has_loop else 0.0)
 
     def limit_time(self, seconds: float) -> None:
         """Spend all budgets once the test has taken far longer than these nominal seconds should."""

@@ -198,7 +198,7 @@ class ProgramRun:
 
     def _update_subject(self) -> None:
         subject, loop = self._subject, self._loop
-        subject.work.add_run(sum(thread.steps for thread in self.scheduler.threads))
+        subject.work.add_run(sum(thread.steps for thread in self.scheduler.threads), has_loop=bool(loop))
         subject.has_waited |= self.scheduler.is_sequential and any(
             call.completed is None or call.end_time > call.start_time for call in self.operations
         )
