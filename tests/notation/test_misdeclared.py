@@ -19,6 +19,7 @@ from dscheck import (
     counter,
     durable,
     each,
+    explore,
     mutant,
     param,
     receive,
@@ -135,7 +136,7 @@ def test_rejects_an_undeclared_domain() -> None:
         'Literal[...], or declare a domain: Ballot = NewType("Ballot", int), '
         "with self.domain(Ballot, range(3)) in setup"
     ):
-        Wrong()
+        explore(Wrong)
 
 
 def test_rejects_a_message_parameter_in_an_action() -> None:

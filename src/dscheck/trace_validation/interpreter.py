@@ -103,7 +103,10 @@ class Interpreter:
         """Yield the successors by any step with one of these names."""
         view, classes = Execution(self.context, state.delta), self.steps.message_classes
         for name in names:
-            steps = self.steps.fixed.get(name) or list(self.steps.list_deliveries(view, name, classes, {}))
+            if name in self.steps.fixed:
+                steps = self.steps.select(name, (), None)
+            else:
+                steps = list(self.steps.list_deliveries(view, name, classes, {}))
             for step in steps:
                 yield from self._take(state, step, _ANY_STEP, get_actor(step), where)
 
@@ -150,13 +153,13 @@ class Interpreter:
 
     # -- finding steps
 
-    def _find_steps(self, state: State, reading: Reading, node: Node | None) -> Sequence[Instance]:
+    def _find_steps(self, state: State, reading: Reading, node: Node | None) -> Collection[Instance]:
         action, steps = reading.action, self.steps
         name = None if action is None else get_step_name(action)
         if name is not None and name not in steps.names and isinstance(reading, SavedStep):
-            found: Sequence[Instance] = ()
+            found: Collection[Instance] = ()
         elif name in steps.fixed and reading.receives is None:
-            found = steps.select(name, reading.args, node)
+            found = steps.select(str(action), reading.args, node)
         else:
             return self._find_deliveries(state, reading, name, node)
         if action != name:

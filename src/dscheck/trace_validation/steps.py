@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields
 from functools import cached_property, partial
 from inspect import signature
-from typing import TYPE_CHECKING, Any, Final
+from itertools import product
+from math import prod
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.rules import faults
-from dscheck.checker.rules.instances import Instance, fixed_steps
+from dscheck.checker.rules.instances import Instance, action_step, batch_steps
 from dscheck.common.spelling import suggest
+from dscheck.trace_validation.arguments import Parameter, parse_label
 from dscheck.trace_validation.execution import Context, Execution
 from dscheck.trace_validation.matching import matches, quote
 from dscheck.trace_validation.readings import LogError
@@ -32,6 +35,8 @@ MESSAGE_FAULTS: Final = ("lose", "duplicate")
 _LABEL: Final = re.compile(r"(\w++)(?:\s*+\(.*\)|(?:\s*+\(| ++\w++\().*->\s*+[^\s>]++| ++\w++\(.*\))\s*+")
 """A name with arguments, a message, or both."""
 _MAX_CACHED: Final = 10_000
+_MAX_STORED_STEPS: Final = 1_000
+_MAX_COMBINATIONS: Final = 2_000_000
 
 
 def get_step_name(action: str) -> str:
@@ -74,6 +79,34 @@ def get_actor(step: Instance) -> Node | None:
     return step.args[0].dst if step.name == "duplicate" and step.kind == "fault" else None
 
 
+def _find_first_node(args: Sequence[Any]) -> Node | None:
+    return next((argument for argument in args if isinstance(argument, Node)), None)
+
+
+class _Family(NamedTuple):
+    """The steps of one name that need no particular message."""
+
+    parameters: Sequence[Parameter]
+    make: Callable[[tuple[Any, ...]], Instance]
+    """Returns the step with these arguments."""
+
+
+class _LazySteps(Collection[Instance]):
+    """Steps that are too many to store. A search usually reaches a limit before it has tried them all."""
+
+    def __init__(self, family: _Family, combinations: Sequence[tuple[Any, ...]]) -> None:
+        self._make, self._combinations = family.make, combinations
+
+    def __len__(self) -> int:
+        return len(self._combinations)
+
+    def __iter__(self) -> Iterator[Instance]:
+        return map(self._make, self._combinations)
+
+    def __contains__(self, step: object) -> bool:
+        return isinstance(step, Instance) and step.args in self._combinations
+
+
 class Steps:
     """Finds steps by name, arguments and message."""
 
@@ -81,17 +114,30 @@ class Steps:
         self._model, self._network, self._variables = context.model, context.network, variables
         self.names = list_step_names(self._model)
         self.handlers = {method.name: method for method in self._model.declared("receive")}
-        self.fixed: dict[str, list[Instance]] = {}
+        self.fixed = dict(self._list_families())
         """The steps that need no particular message, by name."""
-        for step in fixed_steps(self._model):
-            if step.kind != "fault":
-                self.fixed.setdefault(step.name, []).append(step)
-        for step in self._list_faults():
-            self.fixed.setdefault(step.name, []).append(step)
-        self._selected: dict[tuple[Any, ...], list[Instance]] = {}
+        self._parameter_names = {
+            name: list(signature(handler.function).parameters)[1:2] for name, handler in self.handlers.items()
+        }
+        for name, family in self.fixed.items():
+            self._parameter_names.setdefault(name, [parameter.name for parameter in family.parameters])
+        self._selected: dict[tuple[Any, ...], Collection[Instance]] = {}
         self._patterns: dict[tuple[Any, ...], list[type[Message]]] = {}
         self.compared: set[tuple[type[Message], str]] = set()
         """The message fields that some pattern named."""
+
+    def _list_families(self) -> Iterator[tuple[str, _Family]]:
+        model = self._model
+        built: dict[str, dict[tuple[Any, ...], Instance]] = {}
+        for step in (*batch_steps(model), *self._list_faults()):
+            built.setdefault(step.name, {})[step.args] = step
+        for name, steps in built.items():
+            nodes = [node for args in steps for node in args]
+            parameters = [Parameter("node", Node, nodes, model.layout)] if nodes else []
+            yield name, _Family(parameters, steps.__getitem__)
+        for action in model.declared("action"):
+            parameters = [Parameter(*one, model.layout) for one in model._behaviour.get_ranges(action)]
+            yield action.name, _Family(parameters, partial(action_step, model, action))
 
     def _list_faults(self) -> Iterator[Instance]:
         layout = self._model.layout
@@ -120,35 +166,53 @@ class Steps:
 
     def list_parameters(self, name: str) -> list[str]:
         """Return the names of a step's parameters, without a handler's message."""
-        if name in self.handlers:
-            return list(signature(self.handlers[name].function).parameters)[1:2]
-        if name not in self.fixed or not self.fixed[name][0].args:
-            return []
-        step = self.fixed[name][0]
-        return ["node"] if step.kind == "fault" else list(signature(step.source).parameters)[1:]
+        return self._parameter_names.get(name, [])
 
-    def select(self, name: str, args: Sequence[Any] | Mapping[str, Any], node: Node | None) -> list[Instance]:
-        """Return the steps of this name with matching arguments, and of `node` if it is given."""
+    def select(
+        self, action: str, args: Sequence[Any] | Mapping[str, Any], node: Node | None
+    ) -> Collection[Instance]:
+        """Return the steps with matching arguments, and of `node` if it is given.
+
+        `action` is a name or a label. For a label, some of the steps may have another one.
+        """
         is_simple = type(args) in (list, tuple) and all(
             type(arg) is str or isinstance(arg, Node) for arg in args
         )
-        if is_simple and (selected := self._selected.get((name, node, *args))) is not None:
+        if is_simple and (selected := self._selected.get((action, node, *args))) is not None:
             return selected
-        wanted = self.order_arguments(name, args)
-        selected = self.fixed.get(name, [])
-        for index, logged in enumerate(wanted):
-            matching = [step for step in selected if matches(step.args[index], logged)]
-            if not matching and selected and all(isinstance(step.args[index], Node) for step in selected):
-                self._variables.get_node(logged)
-            selected = matching
+        name = get_step_name(action)
+        family, wanted = self.fixed[name], self.order_arguments(name, args)
+        combinations = self._combine_arguments(name, wanted, parse_label(action) if action != name else ())
         if node is not None and not any(matches(node, logged) for logged in wanted if logged is not ...):
-            if selected and not any(node in step.args or get_actor(step) is None for step in selected):
-                raise LogError(f"the node is {node}, but it takes no part in {selected[0].label()}")
-            selected = [step for step in selected if node in step.args or get_actor(step) is None]
-            selected = [step for step in selected if get_actor(step) is node] or selected
+            combinations = _keep_steps_of(node, family, combinations)
+        if len(combinations) > _MAX_STORED_STEPS:
+            return _LazySteps(family, combinations)
+        selected = [family.make(combination) for combination in combinations]
         if is_simple and len(self._selected) < _MAX_CACHED:
-            self._selected[name, node, *args] = selected
+            self._selected[action, node, *args] = selected
         return selected
+
+    def _combine_arguments(
+        self, name: str, wanted: Sequence[Any], printed: Sequence[str | None]
+    ) -> list[tuple[Any, ...]]:
+        """Return the combinations of the known arguments with every value of the open ones."""
+        parameters, ranges = self.fixed[name].parameters, []
+        for index, parameter in enumerate(parameters):
+            logged = wanted[index] if index < len(wanted) else ...
+            text = printed[index] if index < len(printed) else None
+            values = parameter.find(name, logged, text)
+            if not values and parameter.has_only_nodes and logged is not ...:
+                self._variables.get_node(logged)
+            if not values:
+                return []
+            ranges.append(values)
+        if (count := prod(map(len, ranges))) > _MAX_COMBINATIONS:
+            names = [one.name for one, values in zip(parameters, ranges, strict=True) if len(values) > 1]
+            raise LogError(
+                f"the log does not give {', '.join(names)} of {name}, and {count:,} possibilities are too "
+                "many to try; log these arguments, or give them smaller domains"
+            )
+        return list(product(*ranges))
 
     def order_arguments(self, name: str, args: Sequence[Any] | Mapping[str, Any]) -> Sequence[Any]:
         """Return the known arguments by position, with `...` for the others."""
@@ -244,3 +308,11 @@ class Steps:
     def _lose(self, envelope: Envelope, run: Any) -> None:
         faults.spend(run, self._model.layout, "lose")
         self._network.take(run, envelope, is_lost=True)
+
+
+def _keep_steps_of(node: Node, family: _Family, combinations: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
+    """Return the arguments in which a node comes first; or else those with it, or without any node."""
+    involved = [args for args in combinations if node in args or _find_first_node(args) is None]
+    if combinations and not involved:
+        raise LogError(f"the node is {node}, but it takes no part in {family.make(combinations[0]).label()}")
+    return [args for args in involved if _find_first_node(args) is node] or involved

@@ -3,25 +3,34 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from inspect import Parameter, isfunction, signature
 from itertools import product
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Union, get_args, get_origin
+from typing import TYPE_CHECKING, Any, NamedTuple, Union, get_args, get_origin
 
 from dscheck.checker.notation.annotations import resolve
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type
+from dscheck.checker.notation.quantifiers import enumerate_range, is_plain_data, suggest_finite_type
 from dscheck.checker.notation.views import VIEW
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.model import Model
+
+
+class ParameterRange(NamedTuple):
+    """The values of a method's parameter."""
+
+    name: str
+    annotation: Any
+    members: Sequence[Any] | None
+    """None if they cannot be listed. Only an action may have such a parameter, whose values a log gives."""
 
 
 class Behaviour:
@@ -31,7 +40,7 @@ class Behaviour:
         self._model = model
         self._layout = layout
         self._declared = declared_in(model)
-        self._ranges: dict[str, list[tuple[Any, ...]]] = {}
+        self._ranges: dict[str, list[ParameterRange]] = {}
         self._handlers: dict[tuple[type[Message], type[Node]], Declared] = {}
         for index, declared in enumerate(self._declared):
             annotations = self._resolve_annotations(declared)
@@ -60,7 +69,16 @@ class Behaviour:
 
     def instances_of(self, declared: Declared) -> Iterator[tuple[Any, ...]]:
         """Yield every combination of a method's arguments, in canonical order."""
-        return product(*self._ranges[declared.name])
+        finite = []
+        for name, annotation, members in self._ranges[declared.name]:
+            if members is None:
+                raise ModelError(f"{_describe_parameter(declared, name)}: {suggest_finite_type(annotation)}")
+            finite.append(members)
+        return product(*finite)
+
+    def get_ranges(self, declared: Declared) -> list[ParameterRange]:
+        """Return the parameters of a method that is no handler."""
+        return self._ranges[declared.name]
 
     def list_received(self, name: str | None = None) -> list[type[Message]]:
         """Return the message classes, with their subclasses, that one handler or any handler receives."""
@@ -149,16 +167,16 @@ class Behaviour:
             )
         return resolve(annotation, owner, _describe_parameter(declared, parameter.name), self._model)
 
-    def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> tuple[Any, ...]:
+    def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> ParameterRange:
         context = _describe_parameter(declared, name)
         if isinstance(annotation, type) and issubclass(annotation, Message):
             if declared.kind == VIEW:
                 raise ModelError(f"{context} is a message, so it must be the only parameter of the view")
             raise ModelError(f"{context} is a message; write `@receive` instead of `@{declared.kind}`")
-        members = enumerate_range(annotation, self._layout)
-        if members is None:
+        members = annotation if isinstance(annotation, range) else enumerate_range(annotation, self._layout)
+        if members is None and not (declared.kind == "action" and is_plain_data(annotation, self._layout)):
             raise ModelError(f"{context}: {suggest_finite_type(annotation)}")
-        return members
+        return ParameterRange(name, annotation, members)
 
     def _add_handler(self, declared: Declared, annotations: list[Any]) -> Declared:
         """Register a handler and return it; a batch handler gets its node and message classes as options."""

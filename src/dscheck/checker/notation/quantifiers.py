@@ -90,6 +90,26 @@ def _generic_universe(annotation: Any, layout: Layout) -> tuple[Any, ...] | None
     return tuple(product(*finite_parts)) if origin is tuple and arguments else None
 
 
+def unwrap(annotation: Any) -> Any:
+    """Return the type behind a NewType, an Annotated or an alias."""
+    if isinstance(annotation, NewType):
+        return unwrap(annotation.__supertype__)
+    if get_origin(annotation) is Annotated:
+        return unwrap(get_args(annotation)[0])
+    return unwrap(annotation.__value__) if hasattr(annotation, "__value__") else annotation
+
+
+def is_plain_data(annotation: Any, layout: Layout) -> bool:
+    """Return whether a type is finite, int, float or str, or a union, tuple or frozenset of such types."""
+    if isinstance(annotation, range) or universe(annotation, layout) is not None:
+        return True
+    annotation = unwrap(annotation)
+    if get_origin(annotation) in (Union, UnionType, tuple, frozenset):
+        parts = get_args(annotation)
+        return bool(parts) and all(part is ... or is_plain_data(part, layout) for part in parts)
+    return annotation in (int, float, str)
+
+
 def suggest_finite_type(annotation: Any) -> str:
     """Return advice for an annotation whose values cannot be listed."""
     if isinstance(annotation, tuple | list | set | frozenset):

@@ -105,15 +105,8 @@ def fixed_steps(model: Model) -> Iterator[Instance]:
     layout = model.layout
     for declared in model.declared("action"):
         for args in model.instances_of(declared):
-            act = partial(_act, model=model, declared=declared, args=args)
-            yield Instance(
-                "action", declared.name, args, declared.function, act, fairness=declared_fairness(declared)
-            )
-    for declared in model.declared("receive"):
-        for node in layout.nodes if declared.takes_several else ():
-            if isinstance(node, declared.options["nodes"]):
-                receive_batch = partial(_receive_batch, model=model, declared=declared, node=node)
-                yield Instance("receive", declared.name, (node,), declared.function, receive_batch)
+            yield action_step(model, declared, args)
+    yield from batch_steps(model)
     if faults.can_happen(layout, "crash"):
         for node in layout.nodes:
             yield _make_fault(faults.crash, (node,), layout=layout, node=node)
@@ -122,6 +115,22 @@ def fixed_steps(model: Model) -> Iterator[Instance]:
     if layout.partition is not None and faults.can_happen(layout, "partition"):
         yield _make_fault(faults.partition, (), layout=layout, cut=layout.partition)
         yield _make_fault(faults.heal, (), cut=layout.partition)
+
+
+def action_step(model: Model, declared: Declared, args: tuple[Any, ...]) -> Instance:
+    """Return an action with these arguments."""
+    act = partial(_act, model=model, declared=declared, args=args)
+    fairness = declared_fairness(declared)
+    return Instance("action", declared.name, args, declared.function, act, fairness=fairness)
+
+
+def batch_steps(model: Model) -> Iterator[Instance]:
+    """Yield each handler of batches at each node that it may run at."""
+    for declared in model.declared("receive"):
+        for node in model.layout.nodes if declared.takes_several else ():
+            if isinstance(node, declared.options["nodes"]):
+                receive_batch = partial(_receive_batch, model=model, declared=declared, node=node)
+                yield Instance("receive", declared.name, (node,), declared.function, receive_batch)
 
 
 def delivery_steps(model: Model, delivery: Delivery) -> Iterator[Instance]:
