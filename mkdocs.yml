@@ -92,6 +92,7 @@ nav:
       - tutorial/first-model.md
       - tutorial/first-history.md
       - tutorial/first-log.md
+      - tutorial/first-adapter.md
       - from-tla.md
   - How-to:
       - how-to/begin.md
@@ -131,6 +132,7 @@ nav:
           - reference/python.md
           - reference/command-line.md
           - reference/mappings.md
+          - reference/adapters.md
           - reference/result-json.md
           - reference/proof-json.md
           - reference/mutation-json.md

@@ -2,8 +2,8 @@
 
 * Python blocks are executed in order, in one namespace per document. A block whose first line is `# name.py`
   is also saved under that name, for later commands.
-* In console blocks, each `$ dscheck ...` and `$ pytest ...` is run in the document's own folder, and its
-  output is compared. `...` matches anything, and measured numbers (times, memory, rates) may differ.
+* In console blocks, each `$ dscheck ...`, `$ pytest ...` and `$ go ...` is run in the document's own folder,
+  and its output is compared. `...` matches anything, and measured numbers (times, memory, rates) may differ.
   `$ echo $?` shows the exit code. Other commands (installing, building) are tested by .ci/run.
 * A block with a file name after its language is saved under that name; a diff block patches the file.
 * Other blocks are not checked.
@@ -11,7 +11,9 @@
 
 from __future__ import annotations
 
+import os
 import re
+import shutil
 from contextlib import chdir
 from difflib import ndiff
 from pathlib import Path
@@ -36,7 +38,7 @@ DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
 SLOW = {
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
     *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
-    *("first-log", "follow", "mutate"),
+    *("first-log", "first-adapter", "follow", "mutate"),
 }
 
 
@@ -46,7 +48,11 @@ def make_case(document: Path):
 
 
 @pytest.mark.parametrize("document", [make_case(document) for document in DOCUMENTS])
-def test_examples_are_true(document: Path, tmp_path: Path) -> None:
+def test_examples_are_true(document: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    if "$ go " in document.read_text("utf-8"):
+        monkeypatch.setenv("PATH", f"{os.environ['PATH']}{os.pathsep}/usr/local/go/bin")
+        if shutil.which("go") is None:
+            pytest.skip("Go is not installed")
     with importing_from(tmp_path):
         session = Session(document, tmp_path)
         for block in parse_blocks(document):
@@ -55,7 +61,7 @@ def test_examples_are_true(document: Path, tmp_path: Path) -> None:
                 session.run_python(block)
             elif block.language == "console":
                 for command in parse_commands(block):
-                    if command.line.startswith(("dscheck ", "pytest ", "python ", "echo $?")):
+                    if command.line.startswith(("dscheck ", "pytest ", "python ", "go ", "echo $?")):
                         location = f"{document.relative_to(ROOT)}:{block.line}: {command.line}"
                         assert_output_matches(command.output, session.run_command(command), location)
 

@@ -26,7 +26,8 @@ def render_mermaid(outcome: Result | Replay) -> str | None:
 
 
 def render_itf(outcome: Result | Replay) -> str | None:
-    return None if outcome.trace is None else itf.render_itf(outcome.trace, outcome.sentence())
+    params = getattr(outcome, "params", None)  # a replay has none
+    return None if outcome.trace is None else itf.render_itf(outcome.trace, outcome.sentence(), params=params)
 
 
 def render_dot(outcome: Result | Replay) -> str | None:

@@ -34,6 +34,7 @@ from dscheck.common.version import version
 _ARGUMENTS: Final = "dscheck.arguments"
 """The key in `Context.meta` of the arguments as they were typed."""
 _COMMANDS: Final = {
+    "conform": "Test a program with runs that cover a model.",
     "convert": "Convert a history to another format.",
     "explore": "Check the properties of a model in all reachable states.",
     "follow": "Check that the log of an implementation is a run of a model.",

@@ -10,7 +10,16 @@ import re
 from pathlib import Path
 from typing import Final
 
-from dscheck.common.stored import MUTATION, PROOF, RESULT, SWEEP, VALIDATION, VERIFICATION, Format
+from dscheck.common.stored import (
+    CONFORMANCE,
+    MUTATION,
+    PROOF,
+    RESULT,
+    SWEEP,
+    VALIDATION,
+    VERIFICATION,
+    Format,
+)
 
 _HEAD_BYTES: Final = 1 << 20
 _STYLE: Final = rb"<style>[^<{]*:root \{ color-scheme: light dark; --paper:"
@@ -65,6 +74,7 @@ _REPORTS: Final = {
         "html": _page(b":root { --grid:"),
     },
     "sweep": {"json": _json(SWEEP)},
+    "conform": {"json": _json(CONFORMANCE), "html": _TRACES["html"], "itf": _TRACES["itf"]},
     "verify": {"json": _json(VERIFICATION), "html": _page(b":root { --wr:"), "junit": _JUNIT},
 }
 """By command and output option.  No history begins like any of them."""

@@ -96,6 +96,7 @@ VERIFICATION: Final = Format("verification", "a saved verification")
 RUN: Final = Format("run", "the description of a run")
 MUTATION: Final = Format("mutation", "a mutation report")
 VALIDATION: Final = Format("validation", "a saved trace validation")
+CONFORMANCE: Final = Format("conformance", "a saved conformance test")
 SWEEP: Final = Format("sweep", "a sweep table")
 
 

@@ -1,4 +1,4 @@
-"""The pytest plugin, which prints the accounts of concurrency tests and writes HTML pages for failed checks.
+"""The pytest plugin, which prints the accounts of passed tests and writes HTML pages for failed checks.
 
 pytest loads it wherever dscheck is installed, so it has no slow imports and supports old versions of pytest
 (`wrapper=True` would need pluggy 1.1).
@@ -13,6 +13,11 @@ from typing import Any
 
 import pytest
 
+from dscheck.testing.summaries import collect_summaries
+
+_COLLECTED = "dscheck_collected"
+"""The attribute of a test item with the accounts that its call has reported."""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the option `--dscheck-pages`."""
@@ -24,12 +29,23 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, None]:
+    """Collect the accounts of the conformance tests that a test runs."""
+    with collect_summaries() as summaries:
+        yield
+    setattr(item, _COLLECTED, summaries)
+
+
+@pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     """Attach the account of a pass to the test report, or write the page of a failed check."""
     result = yield
     summary = getattr(getattr(item, "function", None), "dscheck_summary", None)
-    if isinstance(summary, str) and call.when == "call" and not call.excinfo:
-        result.get_result().dscheck_summary = summary  # pytest-xdist sends it along
+    summaries = [*([summary] if isinstance(summary, str) else []), *getattr(item, _COLLECTED, ())]
+    if summaries and call.when == "call" and not call.excinfo:
+        result.get_result().dscheck_summary = "\n".join(
+            dict.fromkeys(summaries)
+        )  # pytest-xdist sends it along
     folder = item.config.getoption("dscheck_pages")
     outcome = getattr(call.excinfo.value, "outcome", None) if folder and call.excinfo else None
     if outcome is not None and hasattr(outcome, "to_html"):
@@ -41,7 +57,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """Print what each concurrency test that passed has checked and left out."""
+    """Print what each concurrency or conformance test that passed has checked and left out."""
     reports = [one for one in terminalreporter.stats.get("passed", ()) if hasattr(one, "dscheck_summary")]
     if reports:
         terminalreporter.section("dscheck")

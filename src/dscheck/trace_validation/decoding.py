@@ -11,7 +11,14 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.from_engine import describe_event, describe_message
+from dscheck.checker.traces.from_engine import describe_event, describe_message, encode_messages
+from dscheck.checker.traces.itf_values import (
+    EncodedValues,
+    encode_fields,
+    encode_value,
+    encode_variables,
+    name_arguments,
+)
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
 from dscheck.trace_validation.network import Envelope, count_copies
 from dscheck.trace_validation.state import Cell, Cells, Move, decode
@@ -57,6 +64,10 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
         steps=tuple(steps),
         nodes=tuple(node.name for node in model.layout.nodes),
         in_flight=tuple((in_flight | _find_unsent(steps)).elements()),
+        encoded=EncodedValues(
+            encode_variables((cell, decode(cell, value)) for cell, value in variables.items()),
+            encode_messages(message for initial in model.layout.starts for message in initial.sent),
+        ),
     )
     lines = (
         f"before {link.move.where}" if link.move.is_hidden else str(link.move.where) for link in links[::-1]
@@ -71,9 +82,12 @@ def _build_step(move: Move, after: Cells) -> Step:
         if cell in move.changed
     ]
     changed = tuple(change for change in changes if change.before != change.after)
+    variables = encode_variables((cell, decode(cell, after[cell])) for cell in after if cell in move.changed)
     if (step := move.step) is None:
         owner = next((cell.owner.name for cell in move.old if isinstance(cell.owner, Node)), "")
-        return Step(get_label(move), name="assign", actor=owner, changes=changed)
+        return Step(
+            get_label(move), name="assign", actor=owner, changes=changed, encoded=EncodedValues(variables)
+        )
     copies = Counter[TraceMessage]()
     for cell, count in move.copies.items():
         assert isinstance(cell, Envelope)
@@ -93,6 +107,12 @@ def _build_step(move: Move, after: Cells) -> Step:
         operations=tuple(map(describe_event, move.recorded)),
         others=tuple(
             dict.fromkeys(arg.name for arg in step.args if isinstance(arg, Node) and arg is not actor)
+        ),
+        encoded=EncodedValues(
+            variables,
+            encode_messages(cell.message for cell in move.copies if isinstance(cell, Envelope)),
+            encode_fields(name_arguments(step.kind, step.name, step.source, step.args)),
+            tuple(map(encode_value, move.chosen)),
         ),
     )
 

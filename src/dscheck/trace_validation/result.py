@@ -162,4 +162,8 @@ class Validation(Outcome):
 
     def to_itf(self) -> str | None:
         """Return the trace in the Informal Trace Format; None if there is none."""
-        return None if self.trace is None else render_itf(self.trace, self.headline, self.step_lines)
+        return (
+            None
+            if self.trace is None
+            else render_itf(self.trace, self.headline, self.step_lines, self.params)
+        )

@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
 from dscheck.checker.notation.values import format_value
+from dscheck.checker.traces.itf_values import (
+    EncodedValues,
+    encode_fields,
+    encode_value,
+    encode_variables,
+    name_arguments,
+)
 from dscheck.checker.traces.slicing import EngineFinding, compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
 
@@ -19,7 +26,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.operations import Event
-    from dscheck.checker.notation.run import Place
+    from dscheck.checker.notation.run import Collection, Place
     from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.occurrence import Occurrence
     from dscheck.checker.rules.slot import State
@@ -51,6 +58,10 @@ def assemble_trace(system: System, start: State, steps: tuple[Step, ...]) -> Tra
         nodes=tuple(node.name for node in layout.nodes),
         budgets=tuple(map(str, layout.budgets.values())),
         in_flight=tuple(count_messages(system, start).elements()),
+        encoded=EncodedValues(
+            encode_variables(read_variables(system, start).items()),
+            encode_messages(system.view(start).messages()),
+        ),
     )
 
 
@@ -59,7 +70,7 @@ def build_step(
 ) -> Step:
     """Decode one step between two states."""
     old, new = count_messages(system, before), count_messages(system, after)
-    instance = occurrence.instance
+    instance, changes = occurrence.instance, tuple(diff_variables(system, before, after))
     return Step(
         label=occurrence.label,
         kind=instance.kind,
@@ -68,12 +79,28 @@ def build_step(
         message=None if occurrence.delivered is None else describe_message(occurrence.delivered),
         picks=tuple(picks),
         chosen=tuple(map(format_value, occurrence.chosen)),
-        changes=tuple(diff_variables(system, before, after)),
+        changes=changes,
         sent=tuple((new - old).elements()),
         removed=tuple((old - new).elements()),
         operations=tuple(map(describe_event, occurrence.recorded)),
         others=tuple(name for name in _list_nodes(instance) if name != find_actor(instance)),
+        encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
     )
+
+
+def _encode_step(system: System, occurrence: Occurrence, after: State, changed: set[str]) -> EncodedValues:
+    instance = occurrence.instance
+    args = instance.args if instance.delivery is None else (*instance.args[:-1], occurrence.delivered)
+    return EncodedValues(
+        encode_variables(item for item in read_variables(system, after).items() if str(item[0]) in changed),
+        encode_messages(occurrence.sent),
+        encode_fields(name_arguments(instance.kind, instance.name, instance.source, args)),
+        tuple(map(encode_value, occurrence.chosen)),
+    )
+
+
+def encode_messages(messages: Iterable[Message]) -> dict[str, Any]:
+    return {str(describe_message(message)): encode_value(message) for message in messages}
 
 
 def mark_irrelevant(system: System, occurrence: Occurrence, step: Step, needed: set[int]) -> Step:
@@ -125,6 +152,18 @@ def diff_variables(system: System, before: State, after: State) -> Iterator[Chan
     """Return the variables that differ between two states."""
     old, new = format_variables(system, before), format_variables(system, after)
     return (Change(name, old[name], value) for name, value in new.items() if old[name] != value)
+
+
+def read_variables(system: System, state: State) -> dict[Place | Collection, Any]:
+    """Return the value of each variable. A set is one entry; a table has one entry per key."""
+    members: dict[Collection, list[Any]] = {}
+    values: dict[Place | Collection, Any] = {}
+    for place, value in system.view(state).variables():
+        values[place.within or place] = value
+        if place.within is not None:
+            members.setdefault(place.within, []).extend([place.key] if value else [])
+    values.update((collection, frozenset(elements)) for collection, elements in members.items())
+    return values
 
 
 def format_variables(system: System, state: State) -> dict[str, str]:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, field
 from typing import Any
 
 from dscheck.checker.traces.additions import format_addition
+from dscheck.checker.traces.itf_values import EncodedValues
 from dscheck.common import aliases
 
 
@@ -90,6 +91,8 @@ class Step:
     """The other nodes among its arguments."""
     place: str = ""
     """For a diagram: its place in a log or story."""
+    encoded: EncodedValues = field(default=EncodedValues(), compare=False, repr=False)
+    """The values of its arguments and effects, for the Informal Trace Format. JSON does not keep them."""
 
     @property
     def is_needed(self) -> bool:
@@ -156,6 +159,8 @@ class Trace:
     """Messages that are in flight at the start."""
     loop: int | None = None
     """For a lasso, the number of steps before its cycle. An empty cycle stutters in the last state."""
+    encoded: EncodedValues = field(default=EncodedValues(), compare=False, repr=False)
+    """The values of the initial state, for the Informal Trace Format. JSON does not keep them."""
 
     def states(self) -> Iterator[Mapping[str, str]]:
         """Yield the values of all variables at the start and after each step."""

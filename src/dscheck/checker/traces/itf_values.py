@@ -1,0 +1,104 @@
+"""A model's values in the Informal Trace Format. What it cannot express becomes `#unserializable`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields, is_dataclass
+from enum import Enum, Flag
+from functools import lru_cache
+from inspect import signature
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.sequences import Items
+from dscheck.checker.notation.values import format_value, in_order
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.run import Collection, Place
+
+_MAX_BITS: Final = 14_000
+"""Python refuses to write a longer integer in decimal."""
+_FAULT_PARAMETERS: Final = {"crash": "node", "restart": "node", "lose": "message", "duplicate": "message"}
+
+
+class Entry(NamedTuple):
+    """A variable or an entry of a table, with its encoded key and value."""
+
+    node: str | None
+    name: str
+    key: Any
+    """None unless it is an entry of a table."""
+    value: Any
+
+
+@dataclass(frozen=True, slots=True)
+class EncodedValues:
+    """The values that a step or an initial state shows as text. They are plain data, like the trace."""
+
+    variables: Mapping[str, Entry] = field(default_factory=dict)
+    """By their names in the trace."""
+    messages: Mapping[str, Any] = field(default_factory=dict)
+    """By their text in the trace."""
+    arguments: Mapping[str, Any] = field(default_factory=dict)
+    """By the name of the parameter."""
+    chosen: Sequence[Any] = ()
+
+
+def encode_variables(variables: Iterable[tuple[Place | Collection, Any]]) -> dict[str, Entry]:
+    return {
+        str(cell): Entry(
+            cell.owner.name if isinstance(cell.owner, Node) else None,
+            cell.name,
+            None if cell.key is None else encode_value(cell.key),
+            encode_value(value),
+        )
+        for cell, value in variables
+    }
+
+
+def encode_value(value: Any) -> Any:
+    if (name := get_name(value)) is not None:
+        return name
+    if isinstance(value, bool | str):
+        return value
+    if isinstance(value, int) and value.bit_length() <= _MAX_BITS:
+        return {"#bigint": str(int(value))}
+    if value is None:
+        return {"tag": "Null", "value": {}}  # Python readers cannot name a class None
+    if (parts := list_fields(value)) is not None:
+        return {"tag": type(value).__name__, "value": encode_fields(parts)}
+    if isinstance(value, Items | list):
+        return list(map(encode_value, value))
+    if isinstance(value, tuple | frozenset):
+        return {"#tup" if isinstance(value, tuple) else "#set": list(map(encode_value, in_order(value)))}
+    return {"#unserializable": format_value(value)}
+
+
+def encode_fields(values: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: encode_value(value) for name, value in values.items()}
+
+
+def get_name(value: Any) -> str | None:
+    """Return the name of a node or of a member of an enum; None for other values."""
+    is_named = isinstance(value, Node | Enum) and not isinstance(value, Flag)
+    return str(value.name) if is_named else None
+
+
+def list_fields(value: Any) -> dict[str, Any] | None:
+    """Return the fields of a message, NamedTuple or dataclass; None for other values."""
+    if isinstance(value, tuple) and hasattr(value, "_fields"):
+        return dict(zip(value._fields, value, strict=True))
+    if is_dataclass(value) and not isinstance(value, type | Items):
+        return {one.name: getattr(value, one.name) for one in fields(value)}
+    return None
+
+
+def name_arguments(kind: str, name: str, method: Callable[..., Any], args: Sequence[Any]) -> dict[str, Any]:
+    """Return a step's arguments by the names of its parameters. A batch of messages is a choice instead."""
+    names = [_FAULT_PARAMETERS.get(name, "")] if kind == "fault" else _list_parameters(method)
+    return dict(zip(names, args, strict=False))
+
+
+@lru_cache(maxsize=256)
+def _list_parameters(method: Callable[..., Any]) -> Sequence[str]:
+    return list(signature(method).parameters)[1:]

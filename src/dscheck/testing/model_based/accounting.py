@@ -1,0 +1,152 @@
+"""The account of a conformance test: what its runs covered, and what they left out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Final
+
+from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.rules.faults import can_happen
+from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.testing.model_based.cover import COVER_KINDS, Cover
+from dscheck.testing.model_based.driver import SENT, Comparison
+from dscheck.testing.model_based.walker import FAULTS, ModelWalker
+
+_LISTED_NAMES: Final = 8
+
+
+@dataclass(frozen=True)
+class Share:
+    """How many actions, paths or transitions the runs took."""
+
+    kind: str
+    covered: int
+    total: int
+    is_total_exact: bool
+    """If not, the search was cut, and the model may have more."""
+
+    def __str__(self) -> str:
+        total = plural(self.total, self.kind.removesuffix("s"))
+        if not self.is_total_exact:
+            return f"{self.covered:,} of at least {total}"
+        if self.covered == self.total:
+            return f"all {total}" if self.total > 1 else total
+        return f"{self.covered:,} of {total} ({100 * self.covered // self.total}%)"
+
+
+def measure_shares(walker: ModelWalker, cover: Cover) -> tuple[Share, ...]:
+    """Return the shares of actions, paths and transitions. Handlers and faults count as actions."""
+    search = cover.search
+    actions = cover.actions.keys() | cover.taken_actions
+    faults = [fault for fault in list_possible_faults(walker) if fault in walker.faults]
+    has_all_actions = search.is_exhaustive or actions.issuperset([*walker.methods, *faults])
+    transitions = len(cover.taken_transitions)
+    return (
+        Share("actions", len(cover.taken_actions), len(actions), has_all_actions),
+        Share(
+            "paths", len(cover.taken_paths.intersection(cover.paths)), len(cover.paths), search.is_complete
+        ),
+        Share(
+            "transitions", transitions, max(transitions, search.first.report.transitions), search.is_complete
+        ),
+    )
+
+
+def account_for_cover(walker: ModelWalker, cover: Cover) -> Account:
+    depth = cover.options.depth
+    omissions = (*_find_missed_actions(walker, cover), *_find_missed_share(walker, cover))
+    return Account(
+        left_out=(*omissions, *_find_unused_parts(walker)),
+        assumptions=() if depth is None else (f"runs of at most {plural(depth, 'step')}",),
+    )
+
+
+def _find_missed_actions(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
+    options, search = cover.options, cover.search
+    for name, call in cover.actions.items():
+        if name not in cover.taken_actions:
+            length = len(search.witnesses[call].walk().calls) + 1
+            remedy = _raise_budget()
+            if options.depth is not None and length > options.depth:
+                remedy = f"raise {format_option('depth' if options.length is None else 'steps')} to {length}"
+            reason = f"the model reaches it in {plural(length, 'step')}, but no run took it"
+            yield Omission(name, 1, reason, remedy, may_hide_violation=True)
+    if unseen := [name for name in walker.methods if name not in {*cover.actions, *cover.taken_actions}]:
+        if search.is_exhaustive:
+            yield Omission(_join(unseen), len(unseen), "never enabled in the model", ignored=True)
+        else:
+            yield Omission(
+                _join(unseen), len(unseen), "not reached before the search was cut", _raise_budget()
+            )
+
+
+def _find_missed_share(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
+    options = cover.options
+    share = measure_shares(walker, cover)[COVER_KINDS.index(options.kind)]
+    if options.kind == "actions":
+        return
+    if missed := share.total - share.covered:
+        reason, remedy = f"beyond the budget of {plural(options.budget, 'step')}", _raise_budget()
+        if not cover.is_out_of_budget and options.length is not None:
+            reason, remedy = (
+                f"more than {plural(options.length, 'step')} deep",
+                f"raise {format_option('steps')}",
+            )
+        yield Omission(plural(missed, share.kind.removesuffix("s")), missed, reason, remedy)
+    if not share.is_total_exact:
+        report = cover.search.first.report
+        reason = f"the search was cut at {plural(report.states, 'state')} and depth {report.depth}"
+        yield Omission("the rest of the state space", 1, reason, f"{_raise_budget()}, or use a smaller model")
+
+
+def _find_unused_parts(walker: ModelWalker) -> Iterator[Omission]:
+    if faults := [fault for fault in list_possible_faults(walker) if fault not in walker.faults]:
+        yield Omission(_join(faults), len(faults), "faults that the adapter does not inject", ignored=True)
+    if names := [declared.name for kind in LIVENESS for declared in walker.model.declared(kind)]:
+        reason = "liveness and temporal formulas are not checked by finite runs"
+        yield Omission(_join(names), len(names), reason, ignored=True)
+
+
+def list_possible_faults(walker: ModelWalker) -> list[str]:
+    layout = walker.model.layout
+    return [fault for fault in FAULTS if can_happen(layout, "partition" if fault == "heal" else fault)]
+
+
+def account_for_comparison(comparison: Comparison) -> Account:
+    walker, counts = comparison.walker, comparison.counts
+    doubt = Doubt(
+        "no step was taken", "no action of the model is enabled at the start, or no step is allowed"
+    )
+    if counts["step"]:
+        doubt = Doubt("nothing was compared", "let the adapter's state have some of the model's variables")
+    budgets = set(map(str, walker.model.layout.budgets.values()))
+    unseen = [
+        name
+        for name in walker.decode_variables(walker.initial[0])
+        if name not in comparison.compared | budgets
+    ]
+    if walker.model.declared("receive") and SENT not in comparison.compared:
+        unseen.insert(0, SENT)
+    left_out = (
+        [Omission(_join(unseen), len(unseen), "not in the adapter's state", ignored=True)] if unseen else []
+    )
+    if not comparison.driver.has_allows:
+        reason = "the adapter is not asked what it allows"
+        left_out.append(Omission("steps that the model forbids", 1, reason, ignored=True))
+    return Account(
+        left_out=tuple(left_out),
+        exercised=tuple(Exercise(unit, counts[unit]) for unit in ("run", "step", "comparison")),
+        untested=() if counts["comparison"] else (doubt,),
+    )
+
+
+def _raise_budget() -> str:
+    return f"raise {format_option('budget')}"
+
+
+def _join(names: list[str]) -> str:
+    more = len(names) - _LISTED_NAMES
+    return ", ".join(names[:_LISTED_NAMES]) + (f" and {more:,} more" if more > 0 else "")

@@ -1,0 +1,90 @@
+"""A conformance test: the runs of a cover, then random runs, then the shrinking of a failure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from dscheck.checker.traces.terminal import format_trace
+from dscheck.common.account import Account
+from dscheck.common.formatting import plural
+from dscheck.common.verdict import Verdict
+from dscheck.testing.model_based.accounting import account_for_comparison, account_for_cover, measure_shares
+from dscheck.testing.model_based.cover import DEFAULT_LENGTH, Cover, CoverOptions
+from dscheck.testing.model_based.driver import HANGS, Comparison, Driver, Mismatch, ProtocolError
+from dscheck.testing.model_based.result import Conformance
+from dscheck.testing.model_based.walker import ModelWalker, Walk
+
+Compare = Callable[[Walk], Mismatch | None]
+RandomSearch = Callable[[ModelWalker, int, Compare], Mismatch | None]
+"""Compares random walks of at most the given length, and returns the first mismatch."""
+
+
+def check_conformance(
+    walker: ModelWalker, driver: Driver, options: CoverOptions, search: RandomSearch, strictness: Account
+) -> Conformance:
+    """Test an implementation.
+
+    Raises:
+        ProtocolError: If the adapter is invalid. The message ends with the run that showed it.
+    """
+    cover, comparison = (
+        Cover(walker, replace(options, has_refusals=driver.has_allows)),
+        Comparison(walker, driver),
+    )
+
+    def compare(walk: Walk) -> Mismatch | None:
+        cover.add(walk)
+        return comparison.run(walk)
+
+    length = DEFAULT_LENGTH if cover.max_length is None else cover.max_length
+    try:
+        mismatch = next(filter(None, map(comparison.run, cover.generate_runs())), None)
+        mismatch = mismatch or search(walker, length, compare)
+    except ProtocolError as error:
+        if not comparison.position.calls:
+            raise
+        steps = (line.text for line in format_trace(walker.build_trace(comparison.position)))
+        raise ProtocolError("\n".join([str(error), "", "the run so far:", *steps])) from None
+    if mismatch is not None:
+        return _report_mismatch(comparison, _shorten(comparison, mismatch, search))
+
+    account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
+    verdict, model = account.verdict(complete=True), walker.model
+    headline = f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
+    if verdict is not Verdict.HOLDS:
+        headline = f"whether {driver.name} conforms to {model} is undecided: {account.obstacle}"
+    return Conformance(
+        verdict=verdict,
+        headline=headline,
+        model=type(model).__name__,
+        params=model.params,
+        shares=measure_shares(walker, cover),
+        account=account,
+    )
+
+
+def _shorten(comparison: Comparison, mismatch: Mismatch, search: RandomSearch) -> Mismatch:
+    """Shrink a mismatch, and search for a shorter one, until neither helps."""
+    while (mismatch := comparison.shrink(mismatch)).walk.calls and mismatch.kind != HANGS:
+        try:
+            shorter = search(comparison.walker, len(mismatch.walk.calls) - 1, comparison.run)
+        except ProtocolError:
+            break
+        if shorter is None or shorter.kind == HANGS:
+            break
+        mismatch = shorter
+    return mismatch
+
+
+def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
+    """A hang is undecided: a longer timeout might have ended it."""
+    model, count = comparison.walker.model, plural(len(mismatch.walk.calls), "step")
+    return Conformance(
+        verdict=Verdict.UNDECIDED if mismatch.kind == HANGS else Verdict.VIOLATED,
+        headline=f"{comparison.driver.name} {mismatch.kind} {model} after {count}",
+        model=type(model).__name__,
+        params=model.params,
+        trace=comparison.walker.build_trace(mismatch.walk),
+        reasons=tuple(mismatch.details),
+    )

@@ -1,0 +1,205 @@
+"""Covers: a few short runs that take every action, every path or every transition of a model.
+
+Each run takes a shortest way to something that is not covered yet, and goes on for as long as more is near.
+Actions come first, then paths, then transitions, so a small budget is spent on what matters most.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from itertools import chain, zip_longest
+from random import Random
+from typing import Final, Literal, get_args
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.option_names import format_option
+from dscheck.testing.model_based.search import PathSearch
+from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk
+
+CoverKind = Literal["actions", "paths", "transitions"]
+COVER_KINDS: Final = get_args(CoverKind)
+DEFAULT_LENGTH: Final = 20
+RESET_STEPS: Final = 3
+"""What the start of a run costs, in steps of the budget."""
+_MIN_STATES: Final = 20_000
+_STATES_PER_STEP: Final = 10
+_LOOKAHEAD_STATES: Final = 12
+"""How many states are searched for more to cover before a run ends."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class CoverOptions:
+    """What to cover, and the limits."""
+
+    kind: CoverKind
+    budget: int
+    """The steps of all runs together. It also limits the search."""
+    is_budget_firm: bool = True
+    """If not, the runs that cover the actions may exceed it."""
+    depth: int | None = None
+    """No run is longer, and nothing deeper is searched."""
+    length: int | None = None
+    """No run is longer, unless it needs more steps to reach an action."""
+    has_refusals: bool = False
+    """Whether the paths on which an action is disabled count too, because they can be compared."""
+
+    def __post_init__(self) -> None:
+        if self.kind not in COVER_KINDS:
+            raise DscheckError(
+                f"{format_option('cover', repr(self.kind))} is not known; use {', '.join(COVER_KINDS)}"
+            )
+        if type(self.budget) is not int or self.budget < 1:
+            raise DscheckError(f"{format_option('budget', repr(self.budget))} is not a positive integer")
+
+
+class Cover:
+    """Generates the runs of a cover, and counts what they and any other runs have covered."""
+
+    def __init__(self, walker: ModelWalker, options: CoverOptions) -> None:
+        self._walker, self.options = walker, options
+        max_states = max(_MIN_STATES, _STATES_PER_STEP * options.budget)
+        self.search = PathSearch(walker, max_states, options.depth, options.length)
+        self.paths = [
+            call
+            for call, witness in self.search.witnesses.items()
+            if call.is_enabled or (options.has_refusals and call.instance.kind == "action")
+            if options.depth is None or witness.depth < options.depth
+        ]
+        """The paths to cover, nearest first."""
+        self.actions: dict[str, Call] = {}
+        """The nearest path of each action, handler and fault that is known to be reachable."""
+        for call in self.search.witnesses:
+            if call.is_enabled:
+                self.actions.setdefault(call.name, call)
+        self.taken_actions: set[str] = set()
+        self.taken_paths: set[Call] = set()
+        self.taken_transitions: set[tuple[StateKey, Call]] = set()
+        self.spent = 0
+        self.is_out_of_budget = False
+        self._visited: set[StateKey] = set()
+        limits = [limit for limit in (options.depth, options.length) if limit is not None]
+        self.max_length = min(limits, default=None)
+
+    def add(self, walk: Walk) -> None:
+        """Count what a run covers. Steps beyond a bound or the depth limit are not counted."""
+        for state, call in zip(walk.states, walk.calls[: self.options.depth], strict=False):
+            if not self._walker.is_within_bounds(state):
+                return
+            self._add_state(state)
+            self.taken_actions.add(call.name)
+            self.taken_paths.add(call)
+            self.taken_transitions.add((state, call))
+        self._add_state(walk.states[: len(walk.calls[: self.options.depth]) + 1][-1])
+
+    def _add_state(self, state: StateKey) -> None:
+        if self.options.has_refusals and state not in self._visited:
+            self._visited.add(state)
+            self.taken_paths.update(self._walker.list_refusals(state))
+
+    def generate_runs(self) -> Iterator[Walk]:
+        """Yield the runs, and count each as covered."""
+        options = self.options
+        for walk in self._walk_to_actions():
+            is_exempt = not options.is_budget_firm
+            if (options.depth is None or len(walk.calls) <= options.depth) and (
+                is_exempt or self._fits(walk)
+            ):
+                yield self._finish(walk)
+        walks = chain(
+            self._walk_to_paths() if options.kind != "actions" else (),
+            self._walk_to_transitions() if options.kind == "transitions" else (),
+        )
+        for walk in walks:
+            if not self._fits(walk):
+                return
+            yield self._finish(walk)
+
+    def _fits(self, walk: Walk) -> bool:
+        """Return whether the budget has room for a run; if not, remember that."""
+        fits = self.spent + RESET_STEPS + len(walk.calls) <= self.options.budget
+        self.is_out_of_budget |= not fits
+        return fits
+
+    # -- the starts of runs
+
+    def _walk_to_actions(self) -> Iterator[Walk]:
+        for name, call in reversed(self.actions.items()):
+            if name not in self.taken_actions:
+                yield self._walk_along(call)
+
+    def _walk_along(self, call: Call) -> Walk:
+        walk = self.search.witnesses[call].walk()
+        return self._walker.extend(walk, call) if call.is_enabled else walk
+
+    def _walk_to_paths(self) -> Iterator[Walk]:
+        """The methods take turns, so that one with many paths cannot use up the budget."""
+        by_method: dict[tuple[str, bool], list[Call]] = {}
+        for call in self.paths:
+            if self.max_length is None or self.search.witnesses[call].depth < self.max_length:
+                by_method.setdefault((call.name, call.is_enabled), []).append(call)
+        for calls in by_method.values():
+            Random(0).shuffle(calls)
+        for call in chain.from_iterable(zip_longest(*by_method.values())):
+            if call is not None and call not in self.taken_paths:
+                yield self._walk_along(call)
+
+    def _walk_to_transitions(self) -> Iterator[Walk]:
+        """If the budget cannot cover all transitions, they are sampled from all depths."""
+        search, limit = self.search.first, self.max_length
+        indices = [index for index in range(search.size) if limit is None or search.get_depth(index) < limit]
+        if search.report.transitions > self.options.budget:
+            Random(0).shuffle(indices)
+        for index in indices:
+            state = search.get_state(index)
+            for call in self._list_calls(state):
+                if (state, call) not in self.taken_transitions:
+                    yield self._walker.extend(search.walk_to(index), call)
+
+    # -- their continuations
+
+    def _finish(self, walk: Walk) -> Walk:
+        """Extend a walk by what is near and not covered, and charge it to the budget."""
+        self.add(walk)
+        self.spent += RESET_STEPS
+        length = DEFAULT_LENGTH if self.max_length is None else self.max_length
+        length = min(length, self.options.budget - self.spent)
+        while calls := self._find_nearest(walk.states[-1], length - len(walk.calls)):
+            start = len(walk.calls)
+            for call in calls:
+                walk = self._walker.extend(walk, call)
+            self.add(Walk(walk.states[start:], walk.calls[start:]))
+        self.spent += len(walk.calls)
+        return walk
+
+    def _find_nearest(self, start: StateKey, max_steps: int) -> tuple[Call, ...]:
+        """Return the steps to something near that is not covered; none if there is nothing."""
+        queue: list[tuple[StateKey, tuple[Call, ...]]] = [(start, ())]
+        seen = {start}
+        for state, steps in queue:
+            if len(steps) >= max_steps:
+                break
+            calls = self._list_calls(state)
+            if call := self._select_uncovered(state, calls):
+                return (*steps, call)
+            for call in calls:
+                if len(queue) < _LOOKAHEAD_STATES and (after := self._walker.apply(state, call)) not in seen:
+                    seen.add(after)
+                    queue.append((after, (*steps, call)))
+        return ()
+
+    def _select_uncovered(self, state: StateKey, calls: Iterable[Call]) -> Call | None:
+        options = self.options
+        uncovered = [call for call in calls if (state, call) not in self.taken_transitions]
+        new_paths = [call for call in uncovered if call not in self.taken_paths]
+        new_actions = [call for call in new_paths if call.name not in self.taken_actions]
+        if new_actions or options.kind == "actions":
+            return next(iter(new_actions), None)
+        if new_paths or options.kind == "paths":
+            return next(iter(new_paths), None)
+        # A step that changes nothing leaves the others available.
+        loops = (call for call in uncovered if self._walker.apply(state, call) == state)
+        return next(loops, uncovered[self.spent % len(uncovered)]) if uncovered else None
+
+    def _list_calls(self, state: StateKey) -> list[Call]:
+        return self._walker.list_calls(state) if self._walker.is_within_bounds(state) else []

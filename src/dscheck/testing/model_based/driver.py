@@ -1,0 +1,182 @@
+"""Drivers, which perform a model's steps in an implementation, and the comparison of the two along a run."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from typing import Any, Final
+
+from dscheck.checker.rules.instances import Instance
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
+from dscheck.testing.model_based.json_values import matches_in_any_order, to_json
+from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk
+
+SENT: Final = "network::sent"
+"""The entry of an implementation's state with the messages that its last step sent."""
+DIFFERS: Final = "differs from"
+CRASHED: Final = "crashed in a run of"
+HANGS: Final = "stopped replying in a run of"
+
+
+class DriverError(Exception):
+    """The implementation has refused a step, crashed or stopped replying. `kind` completes a sentence."""
+
+    def __init__(self, kind: str, *details: str) -> None:
+        super().__init__(*details)
+        self.kind, self.details = kind, details
+
+
+class ProtocolError(DscheckError):
+    """The adapter is invalid, which says nothing about the implementation."""
+
+
+class Driver(ABC):
+    """The connection to an adapter. Its methods may raise DriverError."""
+
+    name: str
+    has_allows: bool
+    """Whether the adapter can say which actions the implementation would accept."""
+    state_call: str
+    """For messages: what returns the adapter's state."""
+
+    @abstractmethod
+    def open_run(self, start: StateKey) -> AbstractContextManager[None]:
+        """Return the context of one run, in which the implementation is in its initial state."""
+
+    @abstractmethod
+    def step(self, call: Call) -> None:
+        """Perform a step."""
+
+    @abstractmethod
+    def read_state(self) -> Mapping[str, Any]:
+        """Return some of the model's variables."""
+
+    @abstractmethod
+    def allows(self, action: Instance) -> bool | None:
+        """Return whether the implementation would accept an action; None if that is unknown."""
+
+    @abstractmethod
+    def matches(self, expected: Any, actual: Any) -> bool:
+        """Return whether a value of the adapter stands for a value of the model."""
+
+    @abstractmethod
+    def format(self, value: Any) -> str:
+        """Format a value of the model or the adapter as the adapter would write it."""
+
+
+@dataclass(frozen=True)
+class Mismatch:
+    """The implementation fails at the end of a walk."""
+
+    walk: Walk
+    kind: str
+    """DIFFERS, CRASHED or HANGS."""
+    details: Sequence[str]
+
+
+class Comparison:
+    """Drives an implementation along walks, and counts what was compared."""
+
+    def __init__(self, walker: ModelWalker, driver: Driver) -> None:
+        self.walker, self.driver = walker, driver
+        self.counts: Counter[str] = Counter()
+        self.compared: set[str] = set()
+        """The variables that were compared after some step."""
+        self.position = Walk(())
+        """The current walk, up to the step in progress."""
+
+    def run(self, walk: Walk) -> Mismatch | None:
+        """Return the first mismatch along a walk, or None."""
+        self.counts["run"] += 1
+        length = 0
+        try:
+            with self.driver.open_run(walk.states[0]):
+                self._compare(walk.states[0], None)
+                for call in walk.calls:
+                    length += 1
+                    self.counts["step"] += 1
+                    self.driver.step(call)
+                    self._compare(walk.states[length], call)
+        except DriverError as error:
+            return Mismatch(walk.prefix(length), error.kind, error.details)
+        finally:
+            self.position = walk.prefix(length)
+        return None
+
+    def _compare(self, state: StateKey, call: Call | None) -> None:
+        variables = self.driver.read_state()
+        if lines := list(self._compare_variables(variables, state, call)):
+            raise DriverError(DIFFERS, *lines)
+        answers = self._query_allows()
+        if lines := list(self._compare_enabled_actions(answers, state)):
+            raise DriverError(DIFFERS, *lines)
+        if call is not None:
+            self.counts["comparison"] += len(variables) + len(answers)
+            self.compared.update(variables)
+
+    def _compare_variables(
+        self, actual: Mapping[str, Any], state: StateKey, call: Call | None
+    ) -> Iterator[str]:
+        """Yield a line for each variable whose value differs from the model's."""
+        driver, expected = self.driver, self.walker.decode_variables(state)
+        for variable, value in actual.items():
+            if variable == SENT:
+                yield from self._compare_sent(value, call) if call else ()
+            elif variable not in expected:
+                raise ProtocolError(
+                    f"{driver.state_call} returned {shorten(repr(variable), 80)}, but the model has no such "
+                    f"variable; it has {', '.join(expected)}"
+                )
+            elif not driver.matches(expected[variable], value):
+                yield (
+                    f"{variable} = {driver.format(value)} in {driver.name}, "
+                    f"but {driver.format(expected[variable])} in the model"
+                )
+
+    def _compare_sent(self, messages: Any, call: Call) -> Iterator[str]:
+        if not isinstance(messages, list | tuple):
+            raise ProtocolError(
+                f"{self.driver.state_call} returned {shorten(repr(messages), 80)} for {SENT}: "
+                "return a list of the messages that the last step sent"
+            )
+        expected = call.footprint.run.sent
+        if not matches_in_any_order(expected, to_json(messages)):
+            yield f"{self.driver.name} sent {self.driver.format(messages)}"
+            yield f"the model sent {self.driver.format(expected)}"
+
+    def _query_allows(self) -> dict[int, bool]:
+        """Return the adapter's known answers, by the tree of the action."""
+        if not self.driver.has_allows:
+            return {}
+        answers = {tree: self.driver.allows(action) for tree, action in self.walker.actions.items()}
+        return {tree: answer for tree, answer in answers.items() if answer is not None}
+
+    def _compare_enabled_actions(self, answers: Mapping[int, bool], state: StateKey) -> Iterator[str]:
+        """Yield a line for each action on which the adapter's `allows` and the model disagree."""
+        name = self.driver.name
+        for tree, answer in answers.items():
+            if answer != self.walker.find_calls(tree, state)[0].is_enabled:
+                allowing, rejecting = (name, "the model") if answer else ("the model", name)
+                yield f"{allowing} allows {self.walker.actions[tree].label()} now, but {rejecting} does not"
+
+    def shrink(self, mismatch: Mismatch) -> Mismatch:
+        """Remove steps for as long as some mismatch remains, although it may become a different one.
+
+        A hang is not shrunk, and ends the shrinking: each attempt would take the whole timeout.
+        """
+        index = len(mismatch.walk.calls) - 1
+        while index >= 0 and mismatch.kind != HANGS:
+            try:
+                shorter = self.run(self.walker.remove_step(mismatch.walk, index))
+            except ProtocolError:
+                break
+            if shorter is not None and shorter.kind == HANGS:
+                break
+            if shorter is not None:
+                mismatch, index = shorter, len(shorter.walk.calls)
+            index -= 1
+        return mismatch

@@ -1,0 +1,50 @@
+"""The runs of a cover as files in the Informal Trace Format, for a test driver of another tool."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Final
+
+from dscheck.checker.traces.itf import render_itf
+from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
+from dscheck.common.verdict import Verdict
+from dscheck.testing.model_based.accounting import account_for_cover, measure_shares
+from dscheck.testing.model_based.cover import Cover, CoverOptions
+from dscheck.testing.model_based.result import Conformance
+from dscheck.testing.model_based.walker import ModelWalker
+
+RUN_FILE: Final = re.compile(r"run-\d+\.itf\.json")
+
+
+def export_runs(walker: ModelWalker, options: CoverOptions, folder: Path, strictness: Account) -> Conformance:
+    """Write a file for each run, in place of the folder's earlier ones. Nothing is tested."""
+    model, cover = walker.model, Cover(walker, options)
+    walks = list(cover.generate_runs())
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        for file in folder.iterdir():
+            if RUN_FILE.fullmatch(file.name):
+                file.unlink()
+        for number, walk in enumerate(walks, 1):
+            description = f"run {number} of {len(walks)} that cover the {options.kind} of {model}"
+            text = render_itf(walker.build_trace(walk), description, params=model.params)
+            (folder / f"run-{number:0{len(str(len(walks)))}}.itf.json").write_text(text, "utf-8")
+    except OSError as error:
+        raise DscheckError(f"cannot write {error.filename or folder}: {error.strerror}") from error
+
+    doubts = () if walks else (Doubt("there is no run", "no action of the model is enabled at the start"),)
+    account = account_for_cover(walker, cover) + Account(untested=doubts) + strictness
+    steps = sum(len(walk.calls) for walk in walks)
+    verdict = (account + Account(exercised=(Exercise("step", steps),))).verdict(complete=True)
+    headline = f"wrote {plural(len(walks), 'run')} of {model} with {plural(steps, 'step')} to {folder}"
+    return Conformance(
+        verdict=verdict,
+        headline=headline if verdict is Verdict.HOLDS else f"{headline}, but {account.obstacle}",
+        model=type(model).__name__,
+        params=model.params,
+        shares=measure_shares(walker, cover),
+        account=account,
+    )

@@ -1,0 +1,124 @@
+"""A child process that replies to each line on its standard input with a line on its standard output."""
+
+from __future__ import annotations
+
+import os
+import selectors
+import signal
+import subprocess
+from collections.abc import Sequence
+from contextlib import suppress
+from tempfile import TemporaryFile
+from time import monotonic
+from typing import IO, Final, cast
+
+from dscheck.common.errors import DscheckError
+
+MAX_LINE_BYTES: Final = 16 << 20
+_POLL_SECONDS: Final = 0.1
+_EXIT_SECONDS: Final = 2.0
+"""How long a process has to exit by itself once a stream is closed."""
+_STDERR_BYTES: Final = 4096
+_STDERR_LINES: Final = 12
+
+
+class ProcessEnded(Exception):  # noqa: N818 - it names an event
+    """The process cannot reply any more. The message says how it ended."""
+
+
+class LineProcess:
+    """The process and its children are a process group, which `close` ends."""
+
+    def __init__(self, command: Sequence[str]) -> None:
+        self._stderr = TemporaryFile()  # noqa: SIM115 - `close` closes it
+        self._stderr_start = 0
+        self._buffer = bytearray()
+        try:
+            self._process = subprocess.Popen(
+                command,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=self._stderr,
+                bufsize=0,
+                start_new_session=True,
+            )
+        except OSError as error:
+            self._stderr.close()
+            advice = (
+                f"; write ./{command[0]}" if os.sep not in command[0] and os.path.isfile(command[0]) else ""
+            )
+            raise DscheckError(f"cannot start {command[0]}: {error.strerror}{advice}") from error
+        self._stdin, self._stdout = (
+            cast(IO[bytes], self._process.stdin),
+            cast(IO[bytes], self._process.stdout),
+        )
+        os.set_blocking(self._stdin.fileno(), False)
+
+    def exchange(self, line: bytes, timeout: float) -> bytes:
+        """Send a line, and return the next line of output; one that is too long is cut.
+
+        Raises:
+            ProcessEnded: It has exited, or closed a stream.
+            TimeoutError: It has not replied within `timeout` seconds.
+        """
+        deadline, unsent = monotonic() + timeout, line + b"\n"
+        while unsent:
+            self._wait(self._stdin, selectors.EVENT_WRITE, deadline)
+            try:
+                unsent = unsent[os.write(self._stdin.fileno(), unsent) :]
+            except BrokenPipeError:  # it may have written its reply first
+                break
+        chunk = bytes(self._buffer)
+        while b"\n" not in chunk and len(self._buffer) <= MAX_LINE_BYTES:
+            self._wait(self._stdout, selectors.EVENT_READ, deadline)
+            if not (chunk := os.read(self._stdout.fileno(), 1 << 16)):
+                raise self._describe_end()
+            self._buffer += chunk
+        reply, _, self._buffer = self._buffer.partition(b"\n")
+        return bytes(reply)
+
+    def _wait(self, stream: IO[bytes], event: int, deadline: float) -> None:
+        """Wait until a stream is ready. A child may keep it open after the process has exited."""
+        with selectors.PollSelector() as selector:
+            selector.register(stream, event)
+            while not selector.select(_POLL_SECONDS):
+                if self._process.poll() is not None and not selector.select(0):
+                    raise self._describe_end()
+                if monotonic() > deadline:
+                    raise TimeoutError
+
+    def _describe_end(self) -> ProcessEnded:
+        try:
+            status = self._process.wait(_EXIT_SECONDS)
+        except subprocess.TimeoutExpired:
+            return ProcessEnded("closed its standard output")
+        if status < 0:
+            return ProcessEnded(f"was killed by signal {-status} ({signal.strsignal(-status)})")
+        return ProcessEnded(f"exited with status {status}")
+
+    @property
+    def partial_line(self) -> bytes:
+        """Output that no newline has ended yet."""
+        return bytes(self._buffer)
+
+    def forget_stderr(self) -> None:
+        self._stderr_start = os.fstat(self._stderr.fileno()).st_size
+
+    def read_stderr(self) -> list[str]:
+        """Return the last lines of standard error since `forget_stderr`."""
+        start = max(self._stderr_start, os.fstat(self._stderr.fileno()).st_size - _STDERR_BYTES)
+        text = os.pread(self._stderr.fileno(), _STDERR_BYTES, start).decode(errors="replace")
+        return [line.expandtabs(4) for line in text.splitlines() if line.strip()][-_STDERR_LINES:]
+
+    def close(self, *, wait: bool) -> None:
+        """End the input, let the process exit if `wait` is set, and kill what is left of its group."""
+        try:
+            self._stdin.close()
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(_EXIT_SECONDS if wait else 0)
+        finally:
+            with suppress(OSError):  # nothing is left
+                os.killpg(self._process.pid, signal.SIGKILL)
+            self._process.wait()
+            self._stdout.close()
+            self._stderr.close()

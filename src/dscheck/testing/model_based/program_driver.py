@@ -1,0 +1,144 @@
+"""The driver for an adapter that is a program; docs/reference/adapters.md describes its JSON lines."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any, Final
+
+from dscheck.checker.rules.instances import Instance
+from dscheck.checker.traces.itf_values import name_arguments
+from dscheck.common.formatting import format_duration, shorten
+from dscheck.testing.model_based.driver import CRASHED, DIFFERS, HANGS, Driver, DriverError, ProtocolError
+from dscheck.testing.model_based.json_values import matches, to_json
+from dscheck.testing.model_based.process import MAX_LINE_BYTES, LineProcess, ProcessEnded
+from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey
+
+_MAX_WIDTH: Final = 300
+_MAX_NESTING: Final = 100
+_EXPECTED: Final = {
+    "reset": "{}",
+    "step": '{} or {"error": "why the step was refused"}',
+    "state": '{"state": {"VARIABLE": VALUE, ...}}',
+    "allows": '{"allows": true}, or with false or null',
+}
+"""The valid replies to each request."""
+
+
+class ProgramDriver(Driver):
+    """Sends requests to one process for all runs, and starts another after a crash."""
+
+    def __init__(self, walker: ModelWalker, command: Sequence[str], timeout: float, has_allows: bool) -> None:
+        self.name, self.has_allows = shorten(shlex.join(command), 60), has_allows
+        self.state_call = f"the state request to {self.name}"
+        self._walker, self._command, self._timeout = walker, command, timeout
+        self._process: LineProcess | None = None
+        self._has_stepped = False
+
+    def close(self, *, wait: bool = True) -> None:
+        """End the process and its children."""
+        process, self._process = self._process, None
+        if process is not None:
+            process.close(wait=wait)
+
+    @contextmanager
+    def open_run(self, start: StateKey) -> Iterator[None]:
+        process = self._process = self._process or LineProcess(self._command)
+        process.forget_stderr()
+        try:
+            self._request("reset", state=to_json(self._walker.decode_variables(start)))
+            yield
+        except DriverError as error:
+            details = [*error.details, *_quote_stderr(process)]
+            if error.kind != DIFFERS:
+                self.close(wait=False)
+            if error.kind == CRASHED and not self._has_stepped:
+                raise ProtocolError("\n".join(details)) from None
+            raise DriverError(error.kind, *details) from None
+        except ProtocolError as error:
+            raise ProtocolError("\n".join([str(error), *_quote_stderr(process)])) from None
+
+    def step(self, call: Call) -> None:
+        self._has_stepped = True
+        args = to_json(name_arguments(call.instance.kind, call.name, call.instance.source, call.args))
+        reply = self._request("step", name=call.name, args=args, choices=to_json(call.footprint.run.chosen))
+        if reply.get("error") is not None:
+            error = shorten(reply["error"], _MAX_WIDTH)
+            raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}")
+
+    def read_state(self) -> Mapping[str, Any]:
+        state: dict[str, Any] = self._request("state")["state"]
+        return state
+
+    def allows(self, action: Instance) -> bool | None:
+        args = to_json(name_arguments(action.kind, action.name, action.source, action.args))
+        answer: bool | None = self._request("allows", name=action.name, args=args)["allows"]
+        return answer
+
+    def matches(self, expected: Any, actual: Any) -> bool:
+        return matches(expected, actual)
+
+    def format(self, value: Any) -> str:
+        return shorten(json.dumps(to_json(value), ensure_ascii=False), _MAX_WIDTH)
+
+    def _request(self, op: str, **fields: Any) -> dict[str, Any]:
+        assert self._process is not None, "a run is open"
+        request = json.dumps({"op": op, **fields})
+        shown = shorten(request, _MAX_WIDTH)
+        try:
+            line = self._process.exchange(request.encode(), self._timeout)
+        except ProcessEnded as ended:
+            raise DriverError(CRASHED, f"{self.name} {ended} instead of replying to {shown}") from None
+        except TimeoutError:
+            has_output = self._process.partial_line
+            advice = "end each reply with a newline" if has_output else "flush the output after each reply"
+            problem = f"there was no reply within {format_duration(self._timeout)} to {shown}"
+            raise DriverError(HANGS, problem, f"{advice}, or raise --timeout") from None
+        try:
+            return _parse_reply(op, line)
+        except ValueError as error:
+            text = shorten(line[: 4 * _MAX_WIDTH].decode(errors="replace"), _MAX_WIDTH)
+            raise ProtocolError(
+                f"{self.name} sent a broken line: {error}\n  request   {shown}\n  reply     {text}\n"
+                f"  expected  {_EXPECTED[op]}, on one line; write logs to standard error"
+            ) from None
+
+
+def _parse_reply(op: str, line: bytes) -> dict[str, Any]:
+    """Raise ValueError, with the reason, unless the line is a valid reply to such a request."""
+    if len(line) > MAX_LINE_BYTES:
+        raise ValueError(f"it is longer than {MAX_LINE_BYTES >> 20} MB")
+    try:
+        reply = json.loads(line.decode())
+        _check_nesting(reply, _MAX_NESTING)
+    except RecursionError:
+        raise ValueError("it is nested too deeply") from None
+    except ValueError:
+        raise ValueError("it is not JSON") from None
+    match op, reply:
+        case "state", {"state": dict(), **others}:
+            is_valid = not others
+        case "allows", {"allows": bool() | None, **others}:
+            is_valid = not others
+        case "step", {"error": str() | None, **others}:
+            is_valid = not others
+        case _:
+            is_valid = op in ("reset", "step") and reply == {}
+    if not is_valid:
+        raise ValueError(f"it is not a reply to {op}")
+    return dict(reply)
+
+
+def _check_nesting(data: Any, allowed: int) -> None:
+    if isinstance(data, dict | list):
+        if not allowed:
+            raise RecursionError
+        for part in data.values() if isinstance(data, dict) else data:
+            _check_nesting(part, allowed - 1)
+
+
+def _quote_stderr(process: LineProcess) -> list[str]:
+    lines = [f"  {shorten(line, _MAX_WIDTH)}" for line in process.read_stderr()]
+    return ["its standard error ends with:", *lines] if lines else []

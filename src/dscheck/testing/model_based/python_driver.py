@@ -1,0 +1,131 @@
+"""The driver for an adapter that is a Python object."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing, contextmanager
+from functools import partial
+from inspect import Parameter, isawaitable, iscoroutinefunction, signature
+from traceback import format_exception_only
+from typing import Any, Final
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.rules.instances import Instance
+from dscheck.common.errors import DscheckError
+from dscheck.testing.model_based.driver import DIFFERS, Driver, DriverError
+from dscheck.testing.model_based.walker import FAULTS, Call, ModelWalker, StateKey, to_plain
+
+_INITIAL: Final = "initial"
+"""The parameter of an adapter that gets the variables of the initial state."""
+
+
+class PythonDriver(Driver):
+    """Creates an adapter for each run, and calls its methods."""
+
+    def __init__(self, model: Model, create: Callable[..., Any]) -> None:
+        """Raises DscheckError if the adapter lacks a method."""
+        self.name = getattr(create, "__name__", type(create).__name__)
+        self.state_call = f"{self.name}.state()"
+        self._create, self._needs_initial = create, _needs_initial(create)
+        self._adapter: Any = None
+        self.walker = ModelWalker(model, ())
+        with self.open_run(self.walker.initial[0]):
+            self._validate(model)
+            self.has_allows = hasattr(self._adapter, "allows")
+            if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
+                self.walker = ModelWalker(model, faults)
+
+    def _validate(self, model: Model) -> None:
+        for declared in (*model.declared("action"), *model.declared("receive")):
+            if not callable(getattr(self._adapter, declared.name, None)):
+                _, *parameters = signature(declared.function).parameters
+                raise DscheckError(
+                    f"{self.name} has no method for {declared}: write "
+                    f"`def {declared.name}({', '.join(['self', *parameters])})`, which performs that step "
+                    "in the implementation, or does nothing if the step has no counterpart"
+                )
+        if not callable(getattr(self._adapter, "state", None)):
+            variables = ", ".join(map(repr, self.walker.decode_variables(self.walker.initial[0])))
+            raise DscheckError(
+                f"{self.name} has no method `state`: define it to return a dict with some of the variables "
+                f"{variables}"
+            )
+
+    @contextmanager
+    def open_run(self, start: StateKey) -> Iterator[None]:
+        keywords = {_INITIAL: to_plain(self.walker.decode_variables(start))} if self._needs_initial else {}
+        with closing(asyncio.Runner(loop_factory=asyncio.new_event_loop)) as runner:  # it starts on first use
+            self._adapter = _BlockingAdapter(self._create, keywords, runner)
+            try:
+                yield
+            finally:
+                getattr(self._adapter, "close", lambda: None)()
+
+    def step(self, call: Call) -> None:
+        try:
+            getattr(self._adapter, call.name)(*call.plain_args)
+        except Exception as raised:
+            error = "".join(format_exception_only(raised)).strip()
+            raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}") from raised
+
+    def read_state(self) -> Mapping[str, Any]:
+        variables = self._adapter.state()
+        if not isinstance(variables, Mapping):
+            raise DscheckError(
+                f"{self.state_call} returned {variables!r}: return a dict with some of the model's variables"
+            )
+        return variables
+
+    def allows(self, action: Instance) -> bool | None:
+        answer = self._adapter.allows(action.name, *map(to_plain, action.args))
+        return None if answer is None else bool(answer)
+
+    def matches(self, expected: Any, actual: Any) -> bool:
+        return bool(actual == to_plain(expected))
+
+    def format(self, value: Any) -> str:
+        return format_value(to_plain(value))
+
+
+def _needs_initial(create: Callable[..., Any]) -> bool:
+    """Return whether the adapter has that parameter. With a default, it may mean something else."""
+    try:
+        parameter = signature(create).parameters.get(_INITIAL)
+    except (TypeError, ValueError):
+        return False
+    is_named = parameter and parameter.kind in (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
+    return bool(parameter and is_named and parameter.default is Parameter.empty)
+
+
+class _BlockingAdapter:
+    """An adapter whose methods return only when their work is done, even if they are asynchronous."""
+
+    def __init__(
+        self, create: Callable[..., Any], keywords: Mapping[str, Any], runner: asyncio.Runner
+    ) -> None:
+        self._runner = runner
+        members = (getattr(create, name, None) for name in dir(create))
+        self._is_async = iscoroutinefunction(create) or any(map(iscoroutinefunction, members))
+        """If so, plain methods run in the event loop too, because they may use it."""
+        self._adapter = self._call(partial(create, **keywords))
+
+    def __getattr__(self, name: str) -> Any:
+        member = getattr(self._adapter, name)
+        return partial(self._call, member) if callable(member) else member
+
+    def _call(self, function: Callable[..., Any], *args: Any) -> Any:
+        async def finish(start: Callable[[], Any]) -> Any:
+            return await result if isawaitable(result := start()) else result
+
+        start: Callable[[], Any] = partial(function, *args)
+        if not self._is_async:
+            if not isawaitable(value := start()):
+                return value
+            self._is_async, start = True, lambda: value
+        if asyncio._get_running_loop():
+            raise DscheckError(
+                "conforms runs its own event loop for an async adapter: call it from a plain `def`"
+            )
+        return self._runner.run(finish(start))

@@ -1,0 +1,155 @@
+"""The search behind a cover: it finds a run to each path through each method of a model."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Sequence
+from itertools import accumulate
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from dscheck._engine import Search
+from dscheck.checker.rules.instances import STEPS
+from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk, make_state_key
+
+if TYPE_CHECKING:
+    from dscheck._engine import Report
+
+MAX_DEPTH: Final = 200
+"""Without a depth limit, a search is cut here: the values of an unbounded model may grow with each step."""
+_FIRST_PAUSE: Final = 200
+_STATES_PER_RUN: Final = 8
+"""A search may run one method in Python for this many states of its limit."""
+_ROUNDS: Final = 8
+"""The most searches that follow one that was cut. Together they have the same limits as that one."""
+_STARTS_PER_ROUND: Final = 8
+
+
+class Round:
+    """One breadth-first search from the last states of some walks. It is also the engine's `Learner`."""
+
+    def __init__(self, walker: ModelWalker, starts: Sequence[Walk], states: int, depth: int) -> None:
+        self._walker = walker
+        self._starts = {walk.states[-1]: walk for walk in reversed(starts)}
+        self._misses: dict[StateKey, list[Call]] = {}
+        """The new paths, by the state in which they were met."""
+        system = walker.system
+        initial = [system.encoding.slots.apply(state, [], []) for state in reversed(self._starts)]
+        self._search = Search(system.rules, self, initial)
+        self.report = self._run(states, depth)
+        self._level_ends = list(accumulate(self.report.stored))
+        self._start_depth = max(len(walk.calls) for walk in starts)
+
+    def learn(self, misses: list[tuple[int, list[int], list[int]]]) -> None:
+        walker = self._walker
+        for tree, values, _ in misses:
+            state = make_state_key(values)
+            for footprint in walker.paths.find(tree, state):
+                walker.system.add_footprint(tree, footprint)
+            if walker.system.instances[tree].kind in STEPS:
+                self._misses.setdefault(state, []).extend(walker.find_calls(tree, state))
+
+    def learn_updates(self, gaps: list[tuple[int, int]]) -> None:
+        self._walker.system.learn_updates(gaps)
+
+    def _run(self, max_states: int, depth: int) -> Report:
+        paths, pause = self._walker.paths, min(_FIRST_PAUSE, max_states)
+        max_runs = paths.run_count + max_states // _STATES_PER_RUN
+        while True:
+            report = self._search.breadth_first(depth=depth, pause_states=pause)
+            if report.stop == "interrupted":
+                raise KeyboardInterrupt
+            if report.stop != "states" or pause == max_states or paths.run_count >= max_runs:
+                return report
+            pause = min(max_states, max(pause, report.states) * 5 // 4)
+
+    @property
+    def size(self) -> int:
+        """The number of stored states, which includes those beyond a bound."""
+        return max(sum(self.report.stored), self.report.states)
+
+    def get_depth(self, index: int) -> int:
+        """Return the length of `walk_to`, or more if the starts differ in length."""
+        return self._start_depth + bisect_right(self._level_ends, index)
+
+    def get_state(self, index: int) -> StateKey:
+        return make_state_key(self._search.state(index))
+
+    def walk_to(self, index: int) -> Walk:
+        """Return a walk to a stored state, which is a shortest one from the starts of this search."""
+        (_, _, start), *path = self._search.path(index)
+        return self._walker.extend_by_path(self._starts[make_state_key(start)], path)
+
+    def find_paths(self) -> dict[Call, int]:
+        """Return the paths that this search was the first to meet, each with a nearest state that has it."""
+        found: dict[Call, int] = {}
+        for index in range(self.size):
+            if not self._misses:
+                break
+            for call in self._misses.pop(self.get_state(index), ()):
+                found.setdefault(call, index)
+        return found
+
+
+class Witness(NamedTuple):
+    """A stored state in which a step takes some path."""
+
+    search: Round
+    state: int
+
+    @property
+    def depth(self) -> int:
+        return self.search.get_depth(self.state)
+
+    def walk(self) -> Walk:
+        return self.search.walk_to(self.state)
+
+
+class PathSearch:
+    """Finds a witness for each path, as far as `states` allows.
+
+    If the breadth-first search is cut, smaller ones go on from the states after the newest paths. They reach
+    steps that lie far deeper than one search could go.
+    """
+
+    def __init__(self, walker: ModelWalker, states: int, depth: int | None, length: int | None) -> None:
+        """Beyond `depth` nothing is covered, and beyond `length` only the actions."""
+        self.witnesses: dict[Call, Witness] = {}
+        self._untried: list[Call] = []
+        starts = [Walk((state,)) for state in walker.initial]
+        self.first = last = self._add(Round(walker, starts, states, MAX_DEPTH if depth is None else depth))
+        """The search from the initial states."""
+        is_at_depth = depth is not None and self.first.report.stop == "depth"
+        self.is_complete = is_at_depth or self.first.report.stop == "exhausted"
+        """Whether that search has expanded every state within `depth`."""
+        if is_at_depth and not self._has_reached(
+            [*walker.methods, *walker.faults]
+        ):  # to know what the depth limit leaves out
+            last = self._add(Round(walker, starts, states, MAX_DEPTH))
+        self.is_exhaustive = last.report.stop == "exhausted"
+        """Whether every reachable path was found."""
+        is_deep_enough = is_at_depth or (length is not None and self.first.report.depth >= length)
+        for _ in range(0 if self.is_exhaustive else _ROUNDS):
+            if is_deep_enough and self._has_reached(walker.methods):
+                break
+            newest = _pop_newest(self._untried)
+            if walks := [walker.extend(self.witnesses[call].walk(), call) for call in newest]:
+                self._add(Round(walker, walks, states // _ROUNDS, MAX_DEPTH // _ROUNDS))
+
+    def _has_reached(self, names: Sequence[str]) -> bool:
+        return {call.name for call in self.witnesses if call.is_enabled}.issuperset(names)
+
+    def _add(self, search: Round) -> Round:
+        for call, index in search.find_paths().items():
+            if call not in self.witnesses:
+                self.witnesses[call] = Witness(search, index)
+                if call.is_enabled:
+                    self._untried.append(call)
+        return search
+
+
+def _pop_newest(calls: list[Call]) -> list[Call]:
+    """Remove and return the newest path of each of the methods that were found last."""
+    newest = list({call.name: call for call in calls}.values())[-_STARTS_PER_ROUND:]
+    for call in newest:
+        calls.remove(call)
+    return newest

@@ -1,0 +1,201 @@
+"""Walks through a model's state graph, with the values of arguments and variables."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from zlib import crc32
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.sequences import Items
+from dscheck.checker.rules.footprint import DISABLED
+from dscheck.checker.rules.instances import STEPS, Instance
+from dscheck.checker.rules.system import System
+from dscheck.checker.traces.from_engine import build_trace, read_variables
+from dscheck.common.errors import ModelError
+from dscheck.testing.model_based.paths import PathCache
+
+if TYPE_CHECKING:
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.footprint import Footprint
+    from dscheck.checker.rules.slot import State
+    from dscheck.checker.traces.trace import Trace
+
+FAULTS: Final = ("crash", "restart", "lose", "duplicate", "partition", "heal")
+_CACHED_STATES: Final = 4096
+
+StateKey = tuple[int, ...]
+"""A state without its trailing zeros, so that it stays equal when the model gets more slots."""
+
+
+def make_state_key(state: State) -> StateKey:
+    end = len(state)
+    while end and not state[end - 1]:
+        end -= 1
+    return tuple(state[:end])
+
+
+@dataclass(frozen=True, eq=False)
+class Call:
+    """One path through an action, handler or fault, with its arguments and choices."""
+
+    tree: int
+    instance: Instance
+    footprint: Footprint
+
+    @property
+    def name(self) -> str:
+        return self.instance.name
+
+    @property
+    def is_enabled(self) -> bool:
+        return self.footprint.leaf != DISABLED
+
+    @cached_property
+    def label(self) -> str:
+        """Its label in traces, followed by its choices."""
+        return f"{self.instance.label(self.footprint.run.delivered)} {self.footprint.run.picks}"
+
+    @cached_property
+    def args(self) -> tuple[Any, ...]:
+        """The arguments, in which the delivered message stands for its channel."""
+        args = self.instance.args
+        return args if self.instance.delivery is None else (*args[:-1], self.footprint.run.delivered)
+
+    @cached_property
+    def plain_args(self) -> tuple[Any, ...]:
+        """The arguments, followed by the value of each `choose`, with nodes as their names."""
+        return tuple(map(to_plain, (*self.args, *self.footprint.run.chosen)))
+
+
+class Walk(NamedTuple):
+    """A run of the model. `calls[i]` leads from `states[i]` to `states[i + 1]`."""
+
+    states: tuple[StateKey, ...]
+    calls: tuple[Call, ...] = ()
+
+    def prefix(self, length: int) -> Walk:
+        return Walk(self.states[: length + 1], self.calls[:length])
+
+
+class ModelWalker:
+    """Builds walks through a model's state graph, and caches what it computes for recent states."""
+
+    def __init__(self, model: Model, faults: Collection[str] | None = None) -> None:
+        """`faults` are those that may occur; None allows all that the model enables."""
+        self.model, self.faults = model, FAULTS if faults is None else faults
+        self.system = System(model, properties=(), only=self._is_allowed)
+        self.initial = [make_state_key(state) for state in self.system.initial]
+        self.actions = {tree: self.system.instances[tree] for tree in self.system.trees("action")}
+        """The instances of all actions, by tree."""
+        self.methods = [one.name for kind in ("action", "receive") for one in model.declared(kind)]
+        """The names of all actions and handlers."""
+        self._bounds = self.system.trees("bound")
+        self.paths = PathCache(self.system)
+        self._calls: dict[int, list[Call]] = {}
+        self.list_calls = lru_cache(_CACHED_STATES)(self._list_calls)
+        self.decode_variables = lru_cache(_CACHED_STATES)(self._decode_variables)
+
+    def _is_allowed(self, instance: Instance) -> bool:
+        return instance.kind != "fault" or instance.name in self.faults
+
+    # -- steps
+
+    def find_calls(self, tree: int, state: StateKey) -> list[Call]:
+        """Return the enabled paths of one instance in a state; if there is none, one that is disabled."""
+        footprints, instance = self.paths.find(tree, state), self.system.instances[tree]
+        if (calls := self._calls.get(id(footprints))) is None:
+            if error := next((one.error for one in footprints if one.error is not None), None):
+                raise ModelError(f"{instance.label()} raised {error!r}") from error
+            enabled = [one for one in footprints if one.leaf != DISABLED]
+            calls = [Call(tree, instance, one) for one in enabled or footprints[:1]]
+            self._calls[id(footprints)] = calls
+        return calls
+
+    def _list_calls(self, state: StateKey) -> list[Call]:
+        """Return the steps that are enabled in a state."""
+        calls: list[Call] = []
+        for tree in self.system.trees(*STEPS):
+            delivery = self.system.instances[tree].delivery
+            if delivery is None or delivery.presence.evaluate(state):
+                calls += [call for call in self.find_calls(tree, state) if call.is_enabled]
+        return calls
+
+    def list_refusals(self, state: StateKey) -> list[Call]:
+        """Return the paths of the actions that are disabled in a state."""
+        enabled = {call.tree for call in self.list_calls(state)}
+        return [self.find_calls(tree, state)[0] for tree in self.actions if tree not in enabled]
+
+    def is_within_bounds(self, state: StateKey) -> bool:
+        return all(self.paths.find(tree, state)[0].leaf > 0 for tree in self._bounds)
+
+    def apply(self, state: StateKey, call: Call) -> StateKey:
+        return make_state_key(self.system.encoding.slots.apply(state, *call.footprint.effects))
+
+    # -- walks
+
+    def extend(self, walk: Walk, call: Call) -> Walk:
+        return Walk((*walk.states, self.apply(walk.states[-1], call)), (*walk.calls, call))
+
+    def extend_by_path(self, walk: Walk, path: Sequence[EngineStep]) -> Walk:
+        """Append steps that the engine has found."""
+        for tree, picks, _ in path:
+            calls = self.find_calls(tree, walk.states[-1])
+            walk = self.extend(walk, next(call for call in calls if call.footprint.run.picks == picks))
+        return walk
+
+    def walk(self, start: int, numbers: Sequence[int]) -> Walk:
+        """Return the walk from initial state number `start` in which each number selects a step.
+
+        Steps are selected by rendezvous hashing: a number ranks two steps the same way, whatever else is
+        enabled. Removing one step during shrinking therefore leaves most of the others unchanged.
+        """
+        walk = Walk((self.initial[start],))
+        for number in numbers:
+            if enabled := self.list_calls(walk.states[-1]):
+                first = min(enabled, key=lambda call: (crc32(f"{number} {call.label}".encode()), call.label))
+                walk = self.extend(walk, first)
+        return walk
+
+    def remove_step(self, walk: Walk, index: int) -> Walk:
+        """Return the walk without one step, and without the later steps that this disables."""
+        shorter = walk.prefix(index)
+        for call in walk.calls[index + 1 :]:
+            enabled = self.list_calls(shorter.states[-1])
+            if same := next((other for other in enabled if other.label == call.label), None):
+                shorter = self.extend(shorter, same)
+        return shorter
+
+    def build_trace(self, walk: Walk) -> Trace:
+        steps = zip(walk.calls, walk.states[1:], strict=True)
+        path = [(call.tree, list(call.footprint.run.picks), list(state)) for call, state in steps]
+        return build_trace(self.system, [(-1, [], list(walk.states[0])), *path])
+
+    # -- values
+
+    def _decode_variables(self, state: StateKey) -> dict[str, Any]:
+        """Return every variable by name. A table is a dict."""
+        variables: dict[str, Any] = {}
+        for cell, value in read_variables(self.system, state).items():
+            name = f"{cell.owner}.{cell.name}" if isinstance(cell.owner, Node) else cell.name
+            if cell.key is None:
+                variables[name] = value
+            else:
+                variables.setdefault(name, {})[cell.key] = value
+        return variables
+
+
+def to_plain(value: Any) -> Any:
+    """Convert a model's value to plain Python data, with nodes replaced by their names."""
+    if isinstance(value, Node):
+        return value.name
+    if type(value) in (tuple, frozenset):
+        return type(value)(map(to_plain, value))
+    if type(value) is dict:
+        return {to_plain(key): to_plain(entry) for key, entry in value.items()}
+    if isinstance(value, Items):
+        return list(map(to_plain, value))
+    return value
