@@ -58,6 +58,7 @@ class Network(ABC):
     def __init__(self, model: Model, slots: Slots) -> None:
         self._model, self._slots = model, slots
         self._places: dict[Hashable, Place] = {}
+        self._sorted: list[Place] = []
         self._collections: dict[Any, Collection] = {}
         self._selections: dict[MessageFilter, Collection] = {}
         """The collections for the filters with field values that have been used so far."""
@@ -143,4 +144,6 @@ class Network(ABC):
         return any(selection is collection for selection in self._selections.values())
 
     def _sorted_places(self) -> list[Place]:
-        return sorted(self._places.values(), key=lambda place: order(place.key))
+        if len(self._sorted) < len(self._places):  # places are only ever added
+            self._sorted = sorted(self._places.values(), key=lambda place: order(place.key))
+        return self._sorted

@@ -26,7 +26,8 @@ def render_itf(
 ) -> str:
     """Return the JSON text of a trace that was decoded from a model, not read from a file.
 
-    `places` has the place of each step in a log or story, and `params` the model's parameters.
+    `places` has the place of each step in a log or story, and `params` the model's parameters. Those
+    are written as a string of JSON, because the Rust crate `itf` accepts only strings as further metadata.
     """
     variables = {name: trace.encoded.variables[name] for name in trace.start}
     messages = {text: data for part in (trace, *trace.steps) for text, data in part.encoded.messages.items()}
@@ -49,7 +50,7 @@ def render_itf(
         )
     origin = {"format": "ITF", "source": "dscheck", "description": description}
     document = {
-        "#meta": origin if params is None else {**origin, "params": dict(params)},
+        "#meta": origin if params is None else {**origin, "params": json.dumps(dict(params))},
         "vars": [name for name in states[0] if name != "#meta"],
         "states": states,
         **({} if trace.loop is None else {"loop": trace.loop}),
