@@ -38,7 +38,8 @@ def test_hidden_steps_are_named_and_bounded():
     result = follow(Dice, log, hidden=["double"])
     assert result.step_lines == ("line 1", *["before line 2"] * 3)
     refused = follow(Dice, log, hidden=["double"], max_hidden=2)
-    assert refused.reasons[-1].startswith("this assumes at most 2 hidden steps between two events (double)")
+    assert (refused.verdict, refused.line) == (Verdict.UNDECIDED, 2)
+    assert refused.reasons[0].startswith("no run with at most 2 hidden steps between two events (double)")
 
 
 @pytest.mark.slow

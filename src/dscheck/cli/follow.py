@@ -61,6 +61,16 @@ _LOG_OPTIONS = (
     ),
     _log("--complete-sends", is_flag=True, default=None, help="The log shows every message that is sent."),
     _log(
+        "--order-by",
+        metavar="FIELD",
+        help="Sort the events of all logs by this time stamp. With 'none', the logs are one run in an "
+        "unknown order.",
+    ),
+    _log(
+        "--each", metavar="FIELD", help="Check the records with each value of this field as a separate run."
+    ),
+    _log("--separate", is_flag=True, help="Check each LOG, or each entry of one folder, as a separate run."),
+    _log(
         "--until",
         type=integer_parser(minimum=0),
         metavar="LINE",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING, Final
 
@@ -14,58 +14,125 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.accounting import find_revision_omissions
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
-from dscheck.trace_validation.matching import abridge
+from dscheck.common.option_names import format_option
+from dscheck.trace_validation.liberties import count_by_kind, describe_liberties
+from dscheck.trace_validation.matching import abridge, describe
+from dscheck.trace_validation.request import Order
 
 if TYPE_CHECKING:
-    from dscheck.trace_validation.events import EventReader
+    from dscheck.trace_validation.attempt import Attempt
     from dscheck.trace_validation.interpreter import Interpreter
+    from dscheck.trace_validation.search import Snapshot
     from dscheck.trace_validation.state import Location
 
+Coverage = Mapping[str, Mapping[str, bool]]
+"""For each kind of part of a model, and each name: whether the log has tested it."""
+
+COVERAGE_REASONS: Final = {
+    "step": "never taken",
+    "variable": "never compared",
+    "message field": "never compared",
+    "property": "not checked",
+}
 _MAX_FIELDS: Final = 30
 _MAX_SUSPECTS: Final = 5
+_MAX_DESCENTS: Final = 1 / 3
+"""A field that goes back in a larger share of the lines is no time stamp, but perhaps a duration."""
 
 
-def build_account(
-    interpreter: Interpreter, reader: EventReader, explained: int, properties: Collection[str]
-) -> Account:
-    """Return the account of a run that explains a number of events."""
-    model, taken = interpreter.context.model, interpreter.taken
-    declared = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
-    kinds = (*SAFETY, *LIVENESS)
-    unchecked = [
-        one.name for one in declared_in(type(model)) if one.kind in kinds and one.name not in properties
-    ]
-    uncompared = _list_uncompared_variables(interpreter)
-    passed_over = reader.passed_over
-    unseen = [  # no log shows all of a model
-        _name_all("step", [name for name in declared if name not in taken], "never taken"),
-        _name_all("variable", uncompared, "never compared"),
-        _name_all("message field", list(_iter_uncompared_fields(interpreter)), "never compared"),
-        _name_all("property", unchecked, "not checked"),
-    ]
+def measure_coverage(attempt: Attempt) -> Coverage:
+    interpreter, model = attempt.interpreter, attempt.model
+    steps = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
+    properties = [one.name for one in declared_in(type(model)) if one.kind in (*SAFETY, *LIVENESS)]
+    return {
+        "step": {name: name in interpreter.taken for name in steps},
+        "variable": _measure_variables(interpreter),
+        "message field": _measure_message_fields(interpreter),
+        "property": {name: name in attempt.request.properties for name in properties},
+    }
+
+
+def list_uncovered(coverage: Coverage) -> list[Omission]:
+    """Return the parts of a model that were not tested. They raise no doubt: no log shows all of a model."""
+    omissions = (
+        _name_all(
+            kind, [name for name, is_covered in parts.items() if not is_covered], COVERAGE_REASONS[kind]
+        )
+        for kind, parts in coverage.items()
+    )
+    return [replace(omission, ignored=True) for omission in omissions if omission.count]
+
+
+def build_account(attempt: Attempt) -> Account:
+    """Return the account of the run that got furthest."""
+    interpreter, request, passed_over = attempt.interpreter, attempt.request, attempt.reader.passed_over
     omissions = [
         Omission(plural(passed_over, "record"), passed_over, "passed over by the mapping", ignored=True),
-        *_list_unused_fields(reader),
-        *(replace(omission, ignored=True) for omission in unseen),
-        *find_revision_omissions(model),
+        *_list_unused_fields(attempt),
+        *list_uncovered(measure_coverage(attempt)),
+        *find_revision_omissions(attempt.model),
     ]
-    checked = [Exercise("event", explained)]
-    if properties:
-        checked.append(Exercise("invariant", len(properties)))
+    checked = [Exercise("event", attempt.furthest)]
+    if request.properties:
+        checked.append(Exercise("invariant", len(request.properties)))
     remedy = "check that the mapping returns readings with an action or a received message"
-    assigned: dict[Location, list[str]] = {}
-    for name, where in interpreter.assigned.items():
-        assigned.setdefault(where, []).append(name)
-    trusted = ", ".join(f"{', '.join(assigned[where])} (until {where})" for where in sorted(assigned))
-    assumptions = [f"values taken from the log: {trusted}"] if assigned else []
-    if note := describe_former_revision(type(model)):
-        assumptions.append(note)
-    return Account(
+    goal = attempt.search.goals[0] if attempt.search and attempt.fits else None
+    own = Account(
         left_out=tuple(omission for omission in omissions if omission.count),
-        exercised=tuple(checked) if explained else (),
-        assumptions=tuple(assumptions),
-        untested=() if taken else (Doubt("the log shows no step of the model", remedy),),
+        exercised=tuple(checked) if attempt.furthest else (),
+        assumptions=tuple(_list_assumptions(attempt, goal)),
+        untested=() if interpreter.taken else (Doubt("the log shows no step of the model", remedy),),
+        warnings=tuple(_list_warnings(attempt, goal)) if goal else (),
+        allow_vacuous=request.allow_vacuous,
+        strict=request.strict,
     )
+    return sum((log.account for log in attempt.logs), Account()) + own
+
+
+def describe_hidden(attempt: Attempt) -> str:
+    limit = plural(attempt.request.max_hidden, "hidden step")
+    return f"at most {limit} between two events ({', '.join(attempt.request.hidden or ())})"
+
+
+def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
+    request = attempt.request
+    assigned: dict[Location, list[str]] = {}
+    for name, where in attempt.interpreter.assigned.items():
+        assigned.setdefault(where, []).append(name)
+    if trusted := [f"{', '.join(assigned[where])} (until {where})" for where in sorted(assigned)]:
+        yield f"values taken from the log: {', '.join(trusted)}"
+    if note := describe_former_revision(type(attempt.model)):
+        yield note
+    if request.hidden:
+        yield describe_hidden(attempt)
+    if request.order is not Order.ANY:
+        yield f"the events happened in the order of the field {request.time_field}"
+    elif len(attempt.streams) > 1 and request.properties:
+        yield "one of the possible orders of the events; the invariants were checked in that one"
+    if request.counts_copies:
+        yield 'equal messages arrive one by one, as with network = "bag"'
+    if goal and goal.state.liberties:
+        yield describe_liberties(goal.state.liberties)
+
+
+def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
+    request, reader = attempt.request, attempt.reader
+    if request.complete_sends and goal.unshown and request.until is None:
+        count = plural(len(goal.unshown), "message")
+        yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
+    for name, where in attempt.interpreter.omitted_entries.items():
+        yield f"at {where}, the table {name} lacks an entry that has changed in the model; it was not compared"
+    if request.order is Order.SKEWED_TIME and count_by_kind(goal.state.liberties)["reordered_events"]:
+        yield (
+            f"by the field {request.time_field}, a message is received before it is sent; "
+            f"if the clocks of the logs agree, use {format_option('order_by', request.time_field)}"
+        )
+    descents, has_clocks = reader.descents, attempt.search and attempt.search.has_clocks
+    if descents and 0 < descents.count <= _MAX_DESCENTS * reader.event_count and not has_clocks:
+        yield (
+            f"the field {descents.field} goes back at line {descents.first_line:,}, but the lines were taken "
+            f"in their order; to sort them, use {format_option('order_by', descents.field)}"
+        )
 
 
 def _name_all(noun: str, names: Sequence[str], reason: str, remedy: str = "") -> Omission:
@@ -75,9 +142,11 @@ def _name_all(noun: str, names: Sequence[str], reason: str, remedy: str = "") ->
     )
 
 
-def _list_unused_fields(reader: EventReader) -> Iterator[Omission]:
+def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
     """Yield the fields that the default mapping ignored; those that may matter come first."""
-    unused = reader.default.unused
+    unused = dict(attempt.reader.default.unused)
+    for field, reason in attempt.search.ties.find().items() if attempt.search else ():
+        unused[field] = unused.get(field) or reason
     suspects = [field for field, reason in unused.items() if reason]
     for field in suspects[:_MAX_SUSPECTS]:
         yield _name_fields([field], unused[field], "rename it, or write a mapping")
@@ -94,23 +163,22 @@ def _name_fields(names: Sequence[str], reason: str, remedy: str = "") -> Omissio
     return replace(_name_all("field", listed, reason, remedy), count=len(names))
 
 
-def _list_uncompared_variables(interpreter: Interpreter) -> list[str]:
+def _measure_variables(interpreter: Interpreter) -> dict[str, bool]:
+    """Return whether each variable was compared, in all classes that have one of that name."""
     model, compared = interpreter.context.model, interpreter.variables.compared
-    names = (
-        name
-        for cls in dict.fromkeys(map(type, (model, *model.layout.nodes)))
-        for name, variable in variables_of(cls).items()
-        if (cls, name) not in compared
-        and not isinstance(variable, FaultBudget)
-        and name not in interpreter.assigned
-    )
-    return list(dict.fromkeys(names))
+    covered: dict[str, bool] = {}
+    for cls in dict.fromkeys(map(type, (model, *model.layout.nodes))):
+        for name, variable in variables_of(cls).items():
+            if not isinstance(variable, FaultBudget) and name not in interpreter.assigned:
+                covered[name] = covered.get(name, True) and (cls, name) in compared
+    return covered
 
 
-def _iter_uncompared_fields(interpreter: Interpreter) -> Iterator[str]:
-    if (type(interpreter.context.model), "in_flight") in interpreter.variables.compared:
-        return
-    for cls in interpreter.context.network.tables:
-        for field in fields(cls):
-            if field.name not in ("src", "dst") and (cls, field.name) not in interpreter.steps.compared:
-                yield f"{cls.__name__}.{field.name}"
+def _measure_message_fields(interpreter: Interpreter) -> dict[str, bool]:
+    shows_all = (type(interpreter.context.model), "in_flight") in interpreter.variables.compared
+    return {
+        f"{cls.__name__}.{field.name}": shows_all or (cls, field.name) in interpreter.steps.compared
+        for cls in interpreter.context.network.tables
+        for field in fields(cls)
+        if field.name not in ("src", "dst")
+    }

@@ -11,12 +11,13 @@ from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.errors import HistoryError
-from dscheck.trace_validation.events import EventReader, Restart, Stream, locate_error, open_streams
+from dscheck.trace_validation.events import EventReader, Restart, locate_error
 from dscheck.trace_validation.execution import Context
 from dscheck.trace_validation.interpreter import Interpreter
-from dscheck.trace_validation.logs import Log
+from dscheck.trace_validation.logs import open_log
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.search import Search
+from dscheck.trace_validation.streams import Stream, open_streams
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -29,17 +30,19 @@ class _StepLimitReached(KeyboardInterrupt):
     """Too many steps were tried without getting further in the log."""
 
 
+def describe_interrupt(interrupt: KeyboardInterrupt) -> str:
+    return str(interrupt) or "it was interrupted"
+
+
 class Attempt:
     """One pass over the logs."""
 
     def __init__(self, model: Model, request: Request, budget: Budget) -> None:
         self.model, self.request, self._budget = model, request, budget
-        self.logs = [Log(name, source, request.read_options) for name, source in request.sources]
+        self.logs = [open_log(name, source, request.read_options) for name, source in request.sources]
         context = Context.create(model, request.properties)
-        self.interpreter = Interpreter(
-            context, request.properties, self._poll, complete_sends=request.complete_sends
-        )
-        self.reader = EventReader(self.interpreter, request.mapping)
+        self.interpreter = Interpreter(context, request, self._poll)
+        self.reader = EventReader(self.interpreter, request)
         self.search: Search | None = None
         self.streams: list[Stream] = []
         self.was_interrupted = False
@@ -52,7 +55,7 @@ class Attempt:
         """Search. Raises Restart, or DscheckError for an error in the log, the mapping or the model."""
         request = self.request
         try:
-            self.streams, has_clocks = open_streams(self.reader, self.logs, request.until)
+            self.streams, has_clocks = open_streams(self.reader, self.logs, request)
             self.search = Search(self.interpreter, self.streams, request, has_clocks=has_clocks)
             with collect_garbage_rarely():
                 self.search.run()
@@ -61,7 +64,7 @@ class Attempt:
             self.stop = f"{request.max_steps:,} steps were tried without getting further ({option})"
         except KeyboardInterrupt as interrupt:
             self.was_interrupted = True
-            self.stop = str(interrupt) if isinstance(interrupt, LimitReached) else "it was interrupted"
+            self.stop = describe_interrupt(interrupt)
         except (Restart, HistoryError):
             raise
         except BaseException as error:
@@ -88,6 +91,21 @@ class Attempt:
             )
 
     @property
-    def is_refuted(self) -> bool:
-        """Whether the search was exhausted without finding a run."""
+    def fits(self) -> bool:
+        """Whether it found a run through all events."""
+        return self.search is not None and bool(self.search.goals)
+
+    @property
+    def furthest(self) -> int:
+        """The largest number of events that some run explains."""
+        return self.search.furthest if self.search else 0
+
+    @property
+    def is_exhausted(self) -> bool:
+        """Whether the search ended without a run, having tried all that the limit on hidden steps allows."""
         return not self.stop and self.search is not None and not self.search.goals
+
+    @property
+    def is_refuted(self) -> bool:
+        """Whether no run exists, with any number of hidden steps."""
+        return self.is_exhausted and self.search is not None and not self.search.needs_more_hidden

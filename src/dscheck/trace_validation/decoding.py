@@ -8,6 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection
 from dscheck.checker.notation.values import format_value
@@ -138,4 +139,4 @@ def _list_initial_messages(model: Model, start: dict[str, str]) -> Iterator[Trac
     common = candidates[0] if candidates else Counter()
     for other in candidates:
         common &= other
-    return common.elements() if model.network in ("bag", "fifo") else iter(common)
+    return common.elements() if NETWORK_KINDS[model.network].counts_copies else iter(common)

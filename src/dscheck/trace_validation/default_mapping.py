@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final
@@ -41,10 +41,23 @@ def _merge(facts: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     return merged
 
 
+def _remove_path(fields: dict[str, Any], path: str) -> None:
+    """Remove a field, or a nested one. The object around that is replaced by a copy, or removed if empty."""
+    outer, _, inner = path.partition(".")
+    if path in fields:
+        del fields[path]
+    elif isinstance(fields.get(outer), dict):
+        _remove_path(rest := dict(fields.pop(outer)), inner)
+        if rest:
+            fields[outer] = rest
+
+
 class DefaultMapping:
     """Reads the records of one log."""
 
-    def __init__(self, interpreter: Interpreter) -> None:
+    def __init__(self, interpreter: Interpreter, used_fields: Collection[str]) -> None:
+        """`used_fields` are those that options name. They are never listed as unused."""
+        self._used_fields = used_fields
         self._model, self._steps = interpreter.context.model, interpreter.steps
         self._nodes = interpreter.variables.nodes
         owners = {type(owner) for owner in (self._model, *self._nodes.values())}
@@ -60,13 +73,13 @@ class DefaultMapping:
         }
         self.unused: dict[str, str] = {}
         """The fields that were not understood, each with the reason why it may matter, if there is one."""
-        self._ignored: dict[str, Any] = {}
+        self.ignored: dict[str, Any] = {}
         """Those of the current record, with their values."""
 
     def __call__(self, record: Any) -> Reading | Start:
         if not isinstance(record, Mapping):
             raise LogError(f'the record is {describe(record)}, not an object such as {{"action": "timeout"}}')
-        rest, self._ignored = dict(record), {}
+        rest, self.ignored = dict(record), {}
         if isinstance(rest.get("params"), dict) and not any(key in rest for key in _ACTION_KEYS):
             return Start(**rest["params"])
         action = self._pop_action(rest)
@@ -92,19 +105,22 @@ class DefaultMapping:
 
     def _note_ignored(self, parameters: Sequence[str], *, is_open: bool, has_step: bool) -> None:
         """Classify the ignored fields of a record. `is_open` means that it leaves an argument unknown."""
-        for field, value in self._ignored.items():
+        for path in self._used_fields:
+            _remove_path(self.ignored, path)
+        for field, value in self.ignored.items():
             if not has_step and isinstance(value, str) and get_step_name(value) in self._steps.names:
                 problem = f'the record names the step {abridge(value)} in "{abridge(field)}"'
                 raise LogError(f'{problem}, not in "action". {_ADVICE}')
             if field not in self.unused:
-                self.unused[field] = self._suspect_misspelling(field, parameters)
+                self.unused[field] = self._suspect_misspelling(field, value, parameters)
             if self._has_variables(value):
                 self.unused[field] = "it has variables of the model"
             elif is_open and isinstance(value, str) and value in self._nodes:
                 self.unused[field] = f"it names a node, but the step's parameters are {', '.join(parameters)}"
 
-    def _suspect_misspelling(self, field: str, parameters: Sequence[str]) -> str:
-        known = {name.lower(): name for name in (*self._variables, *parameters, *_PARTS, "action", "node")}
+    def _suspect_misspelling(self, field: str, value: Any, parameters: Sequence[str]) -> str:
+        parts = [part for part, (_, types) in _PARTS.items() if isinstance(value, types) or part == field]
+        known = {name.lower(): name for name in (*self._variables, *parameters, *parts, "action", "node")}
         similar = get_close_matches(field.rpartition(".")[2].lower(), known, n=1, cutoff=_MIN_SIMILARITY)
         return f"it looks like {known[similar[0]]}" if similar else ""
 
@@ -157,7 +173,7 @@ class DefaultMapping:
             if isinstance(value, dict) and name in self._nodes and not prefix:
                 yield from self._flatten(value, f"{name}.")
             elif not self._is_variable(name):
-                self._ignored[str(name)] = value
+                self.ignored[str(name)] = value
             elif not prefix and self._is_by_node(name, value):
                 yield from ((f"{node}.{name}", part) for node, part in value.items())
             else:

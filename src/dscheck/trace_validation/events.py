@@ -1,15 +1,17 @@
-"""Events: the records of the logs with their readings, in streams that each have a known order."""
+"""Events: the records of the logs with their readings."""
 
 from __future__ import annotations
 
+import re
 import sys
 import traceback
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from inspect import signature
-from itertools import chain, takewhile
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
@@ -23,20 +25,28 @@ from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.saved_trace import TraceRecord, read_trace_record
 from dscheck.trace_validation.state import Location
 from dscheck.trace_validation.steps import get_step_name
+from dscheck.trace_validation.time_stamps import Descents, Time, get_path, read_time
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.trace_validation.interpreter import Interpreter
     from dscheck.trace_validation.logs import Log
+    from dscheck.trace_validation.request import Request
 
 Clock = Mapping[Any, int]
 _MAX_ERROR_WIDTH: Final = 1_000
+_NODE_FAULTS: Final = ("crash", "restart", "partition", "heal")
+_LABEL_ARGUMENT: Final = re.compile(r"\w++\(([^,)]*+)")
 
 
 class Event(NamedTuple):
     where: Location
     readings: Sequence[Reading]
     record: Any
+    time: Time | None = None
+    """Its time stamp, if those of the logs are read."""
+    ignored: Mapping[str, Any] = MappingProxyType({})
+    """The fields that the default mapping did not understand."""
 
     @property
     def clock(self) -> Clock | None:
@@ -83,13 +93,20 @@ def locate_error(error: BaseException, log: str, where: Location) -> LogError:
 class EventReader:
     """Applies a mapping to the records of logs, and counts what it sees."""
 
-    def __init__(self, interpreter: Interpreter, mapping: Callable[..., Any] | None) -> None:
+    def __init__(self, interpreter: Interpreter, request: Request) -> None:
+        self._request, mapping = request, request.mapping
         self._interpreter, self._model = interpreter, interpreter.context.model
-        self.default = DefaultMapping(interpreter)
+        self.default = DefaultMapping(interpreter, list(filter(None, (request.time_field, request.each))))
         self._map = self._map_by_default if mapping is None else self._bind(mapping)
         self.event_count = self.passed_over = 0
         self.steps_named: Counter[str] = Counter()
         """How many readings name each step. A receipt without a handler's name counts as `receive`."""
+        self.has_inline_sends = self.has_separate_sends = False
+        """Whether some reading shows sent messages with their step, and whether one shows them alone."""
+        self.files_by_actor: dict[str, dict[str, None]] = {}
+        """If there are several logs: those in which each node takes steps."""
+        self.descents: Descents | None = None
+        """If there is one log, in the order of its lines: where its time stamps go back."""
 
     def _bind(self, mapping: Callable[..., Any]) -> Callable[[Any], Any]:
         model, notes = self._model, dict[Any, Any]()
@@ -110,19 +127,65 @@ class EventReader:
     def read(self, log: Log, *, name_file: bool) -> Iterator[Event]:
         """Yield the events of a log. Raises LogError for an unknown record, and Restart."""
         file = log.name if name_file else ""
+        request, time = self._request, cast("Time | None", None)
         for line, record in log.read():
             where = Location(file, line)
             try:
                 readings = self._read_record(record, where)
+                if readings and request.time_field:
+                    time = self._read_time(record, time)
+                if readings and request.each:
+                    self._check_has_run(record, readings)
             except (KeyboardInterrupt, Restart):
                 raise
             except BaseException as error:
                 raise locate_error(error, log.name, where) from error
-            if readings:
-                self.event_count += 1
-                yield Event(where, readings, record)
-            else:
+            if not readings:
                 self.passed_over += 1
+                continue
+            self.event_count += 1
+            if self.descents:
+                self.descents.note(record, line)
+            elif self.event_count == 1 and not name_file and request.order_by is None:
+                self.descents = Descents.find(record, self._interpreter.list_names())
+            if name_file and (actor := self._find_actor(readings[0])):
+                self.files_by_actor.setdefault(actor, {})[file] = None
+            yield Event(where, readings, record, time, self.default.ignored)
+
+    def _read_time(self, record: Any, previous: Time | None) -> Time | None:
+        """Return the time of an event. In a field that was not asked for, it may be missing or go back."""
+        field = self._request.time_field
+        time = read_time(value := get_path(record, field))
+        if not self._request.order_by:
+            return max((one for one in (time, previous) if one is not None), default=None)
+        if time is None:
+            problem = f"the record has no field {field}" if value is None else f"{field} is {describe(value)}"
+            option = format_option("order_by")
+            raise LogError(f"{problem}; {option} needs a number, or a date such as 2026-11-24T01:35:00Z")
+        return time
+
+    def _check_has_run(self, record: Any, readings: Sequence[Reading]) -> None:
+        """Refuse an event without the field that splits the log, but not a fault: all runs share those."""
+        field = self._request.each
+        if get_path(record, field) is None and get_step_name(readings[0].action or "") not in _NODE_FAULTS:
+            problem = f"the record has no field {field}, so {format_option('each')} cannot tell its run"
+            raise LogError(f"{problem}; log the field, or pass over the record in a mapping")
+
+    def _find_actor(self, reading: Reading) -> str | None:
+        """Return the name of the node that takes a reading's step, if it names one and is no fault."""
+        action, args = reading.action or "", reading.args
+        if get_step_name(action) in (*_NODE_FAULTS, "lose") or not (action or reading.receives):
+            return None
+        if isinstance(args, Mapping):
+            args = list(args.values())
+        names = [reading.node, *(args if isinstance(args, list | tuple) else [args])]
+        if isinstance(reading.receives, Mapping):
+            names.append(reading.receives.get("dst"))
+        names += _LABEL_ARGUMENT.findall(action)[:1]
+        nodes = self._interpreter.variables.nodes
+        return next(
+            (str(name) for name in names if isinstance(name, str | Node) and str(name) in nodes), None
+        )
 
     def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
         result: Any
@@ -163,86 +226,9 @@ class EventReader:
             self.steps_named[get_step_name(reading.action)] += 1
         elif reading.receives is not None:
             self.steps_named["receive"] += 1
+        if reading.sends:
+            has_step = reading.action is not None or reading.receives is not None
+            self.has_inline_sends |= has_step
+            self.has_separate_sends |= not has_step
         if reading.previous is not None:
             self._note(reading.previous)
-
-
-class Stream:
-    """Events in order. They are read on demand, and kept until `trim` drops them."""
-
-    def __init__(self, events: Iterable[Event]) -> None:
-        self.unread = iter(events)
-        self._events: list[Event] = []
-        self._offset = 0
-
-    def get(self, index: int) -> Event | None:
-        """Return an event, at most one beyond those read so far; None at the end."""
-        if index - self._offset == len(self._events):
-            if (event := next(self.unread, None)) is None:
-                return None
-            self._events.append(event)
-        return self._events[index - self._offset]
-
-    def trim(self, index: int) -> None:
-        """Drop the events before `index`."""
-        del self._events[: index - self._offset]
-        self._offset = index
-
-
-def open_streams(reader: EventReader, logs: Sequence[Log], until: int | None) -> tuple[list[Stream], bool]:
-    """Return the streams of the logs, and whether vector clocks order them.
-
-    With `until`, the first stream ends at that line of the first log.
-    """
-    sources = [reader.read(log, name_file=len(logs) > 1) for log in logs]
-    firsts = [next(source, None) for source in sources]
-    files: list[Iterable[Event]] = [
-        chain([first], source) if first else () for first, source in zip(firsts, sources, strict=True)
-    ]
-    has_clocks = any(first and first.clock is not None for first in firsts)
-    checked = [_check_clocks(events, log, has_clocks) for events, log in zip(files, logs, strict=True)]
-    if not has_clocks:
-        if until is not None:
-            checked[0] = takewhile(lambda event: event.where.line <= until, checked[0])
-        return [Stream(events) for events in checked], False
-    loaded = [list(events) for events in checked]
-    chains = _split_into_chains(chain.from_iterable(loaded))
-    if until is not None:
-        last = next((event for event in reversed(loaded[0]) if event.where.line <= until), None)
-        home = next((events for events in chains if last in events), [])
-        chains = [home[: home.index(last) + 1] if last else [], *(one for one in chains if one is not home)]
-    return [Stream(events) for events in chains], True
-
-
-def _check_clocks(events: Iterable[Event], log: Log, has_clocks: bool) -> Iterator[Event]:
-    for event in events:
-        clock = event.clock
-        if (clock is not None) != has_clocks:
-            problem = "only some events have a vector clock; give one to all or to none"
-            raise locate_error(LogError(problem), log.name, event.where)
-        if has_clocks and not (isinstance(clock, Mapping) and all(type(n) is int for n in clock.values())):
-            problem = f'{describe(clock)} is not a vector clock; write counts by node, such as {{"s1": 2}}'
-            raise locate_error(LogError(problem), log.name, event.where)
-        yield event
-
-
-def get_clock_sum(event: Event) -> int:
-    return sum((event.clock or {}).values())
-
-
-def is_before(first: Event, second: Event) -> bool:
-    """Return whether the first event's vector clock is at most the second's."""
-    later = second.clock or {}
-    return all(count <= later.get(node, 0) for node, count in (first.clock or {}).items())
-
-
-def _split_into_chains(events: Iterable[Event]) -> list[list[Event]]:
-    """Partition the events into chains of the causal order, each as long as a greedy choice makes it."""
-    chains: list[list[Event]] = []
-    for event in sorted(events, key=get_clock_sum):
-        fitting = [one for one in chains if is_before(one[-1], event)]
-        if fitting:
-            max(fitting, key=lambda one: get_clock_sum(one[-1])).append(event)
-        else:
-            chains.append([event])
-    return chains

@@ -68,6 +68,14 @@ class NoSuchOption(Disabled):
 class Execution(Run):
     """One run of a method. It writes into `delta`, which the caller must have copied."""
 
+    skipped: int | None = 0
+    """The number of messages that its receipt skipped on a FIFO channel; None if it repeated a delivery."""
+
+    @property
+    def has_guessed(self) -> bool:
+        """Whether the log allows other options for one of its choices."""
+        return bool(self._prescribed or self.untried)
+
     def __init__(
         self,
         context: Context,

@@ -72,6 +72,11 @@ class Variables:
                 self.plain_cells[node][path] = accessor.cells[0]
         return accessor
 
+    def peek(self, owner: Any, name: str, delta: Cells) -> Any:
+        """Return the value of a variable, which does not count as compared."""
+        accessor = self._access(owner, name)
+        return accessor.read(delta) if accessor else MISSING
+
     def find_variable(self, node: Node | None, path: str) -> tuple[Any, str]:
         """Return the owner and name of a whole variable."""
         accessor = self._parse(node, path)

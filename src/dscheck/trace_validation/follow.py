@@ -26,9 +26,10 @@ from dscheck.histories.sources.records import ReadOptions
 from dscheck.trace_validation.events import find_mapping
 from dscheck.trace_validation.follower import follow_logs
 from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS
-from dscheck.trace_validation.logs import Log, explain_deep_records
+from dscheck.trace_validation.logs import Log, Source, explain_deep_records
 from dscheck.trace_validation.matching import abridge, quote
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, Request
+from dscheck.trace_validation.runs import follow_runs
 from dscheck.trace_validation.steps import describe_unknown_step, list_step_names
 
 if TYPE_CHECKING:
@@ -46,6 +47,9 @@ def follow(
     hidden: Collection[str] | None = None,
     max_hidden: int = DEFAULT_MAX_HIDDEN,
     complete_sends: bool | None = None,
+    order_by: str | None = None,
+    each: str | None = None,
+    separate: bool = False,
     max_steps: int = DEFAULT_MAX_STEPS,
     until: int | None = None,
     depth: int | None = None,
@@ -73,6 +77,10 @@ def follow(
         hidden: The steps that the log does not show; "receive" stands for all handlers.
         max_hidden: The largest number of hidden steps between two events.
         complete_sends: Whether the log shows every message that is sent.
+        order_by: The field with the time stamps by which the events are sorted, such as "ts" or "meta.time".
+            With "none", the logs are one run in an unknown order, whatever their fields and nodes suggest.
+        each: The field whose values tell the runs in the logs apart, such as a transaction's id.
+        separate: Whether each log is a run of its own; for a single folder, each file or folder in it.
         max_steps: Give up after trying this many steps without getting further in the log.
         until: Stop at this line of the first log, and list the possible states.
         depth: The maximum number of steps of a story's run.
@@ -105,10 +113,7 @@ def follow(
         from dscheck.trace_validation.story import find_story  # imported lazily: logs do not need it
 
         return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
-    if max_hidden < 0 or max_steps < 1 or (until is not None and until < 0):
-        raise DscheckError("max_hidden and until must not be negative, and max_steps must be positive")
-    if not (mapping in (None, "none") or callable(mapping)):
-        raise DscheckError(f"mapping={mapping!r} is not a function; pass the function itself")
+    _check_arguments(mapping, max_hidden, max_steps, until, order_by, each, separate=separate)
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
     read_options = _check_read_options(encoding, ignore_lines, truncated)
     with (
@@ -128,13 +133,45 @@ def follow(
             max_hidden=max_hidden,
             complete_sends=declared.complete_sends if complete_sends is None else complete_sends,
             max_steps=max_steps,
+            order_by="" if order_by == "none" else order_by,
+            each=each or "",
             until=until,
             keep_run=keep_run,
             allow_vacuous=allow_vacuous,
             strict=strict,
             progress=progress,
         )
+        if separate or each:
+            return follow_runs(model, request, budget, _group_logs(logs, sources) if separate else None)
         return follow_logs(model, request, budget)
+
+
+def _check_arguments(
+    mapping: object, max_hidden: int, max_steps: int, until: int | None, *fields: object, separate: bool
+) -> None:
+    if max_hidden < 0 or max_steps < 1 or (until is not None and until < 0):
+        raise DscheckError("max_hidden and until must not be negative, and max_steps must be positive")
+    if not (mapping in (None, "none") or callable(mapping)):
+        raise DscheckError(f"mapping={mapping!r} is not a function; pass the function itself")
+    order_by, each = fields
+    for option, field in (("order_by", order_by), ("each", each)):
+        if field is not None and not (isinstance(field, str) and field):
+            raise DscheckError(f"{format_option(option)} needs the name of a field, not {quote(field)}")
+    if until is not None and (each or separate):
+        option = format_option("each") if each else format_option("separate", "True")
+        raise DscheckError(f"{format_option('until')} shows the states of one run; leave out {option}")
+
+
+def _group_logs(logs: Sequence[LogSource], sources: Sequence[tuple[str, Source]]) -> dict[str, list[str]]:
+    """Return the names of the files of each run: of each log, or of each entry of the only one."""
+    roots = [Path(log) for log in logs if isinstance(log, str | os.PathLike)]
+    runs: dict[str, list[str]] = {}
+    for name, _ in sources:
+        run = next((root for root in roots if Path(name).is_relative_to(root)), Path(name))
+        if len(logs) == 1:
+            run = run.joinpath(*Path(name).relative_to(run).parts[:1])
+        runs.setdefault(str(run), []).append(name)
+    return runs
 
 
 @contextmanager

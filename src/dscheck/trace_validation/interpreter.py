@@ -8,14 +8,15 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from dscheck.checker.notation.run import Disabled, running
+from dscheck.checker.notation.variables import variables_of
 from dscheck.trace_validation.execution import Context, Execution
 from dscheck.trace_validation.facts import Variables
 from dscheck.trace_validation.invariants import Invariants
+from dscheck.trace_validation.liberties import Liberties, Liberty, add_liberty, list_guessed_parameters
 from dscheck.trace_validation.matching import (
     ATOMS,
     abridge,
     describe,
-    find_difference,
     matches,
     matches_in_any_order,
 )
@@ -29,6 +30,14 @@ from dscheck.trace_validation.mismatch import (
 )
 from dscheck.trace_validation.network import Envelope
 from dscheck.trace_validation.readings import Facts, LogError, Reading
+from dscheck.trace_validation.sends import (
+    explain_unsent,
+    forget_sends,
+    list_senders,
+    list_unshown,
+    note_sends,
+    show_send,
+)
 from dscheck.trace_validation.state import Cells, Location, Move, Path, State, is_variable
 from dscheck.trace_validation.steps import MESSAGE_FAULTS, Steps, fits_label, get_actor, get_step_name
 
@@ -36,9 +45,9 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.rules.instances import Instance
+    from dscheck.trace_validation.facts import Accessor
+    from dscheck.trace_validation.request import Request
 
-_UNLOGGED: Final = "unlogged"
-"""With a node, the cell of the messages that its last step sent and that the log has not shown yet."""
 _ANY_STEP: Final = Reading()
 
 
@@ -52,14 +61,16 @@ class SavedStep(Reading):
 class Interpreter:
     """Applies readings to the states of one model."""
 
-    def __init__(
-        self, context: Context, properties: Collection[str], poll: Callable[[], None], *, complete_sends: bool
-    ) -> None:
+    def __init__(self, context: Context, request: Request, poll: Callable[[], None]) -> None:
         """`poll` is called before each run of a step."""
-        self.context, self._poll, self._complete_sends = context, poll, complete_sends
+        self.context, self._poll, self._complete_sends = context, poll, request.complete_sends
+        self._counts_copies, self._sends_are_inline = request.counts_copies, request.sends_are_inline
+        if request.counts_copies:
+            context.network.count_equal_messages()
+        self._declared_values = dict(context.base.cells)
         self.variables = Variables(context)
         self.steps = Steps(context, self.variables)
-        self.invariants = Invariants(context, properties)
+        self.invariants = Invariants(context, request.properties)
         self.mismatches: list[Mismatch] | None = None
         """If not None, collects the reasons why readings fail."""
         self.first_violation: tuple[str, Location] | None = None
@@ -74,6 +85,19 @@ class Interpreter:
         """Set when a receipt finds no message."""
         self.had_open_receipt = False
         """Set when a receipt leaves fields of its message open."""
+        self.omitted_entries: dict[str, Location] = {}
+        """The tables that the log showed without an entry that had changed, and where it first did."""
+        self.where = Location("", 0)
+        """The event that is being applied."""
+
+    def list_names(self) -> set[str]:
+        """Return the names of the model's variables, parameters of steps, and fields of messages."""
+        model, steps = self.context.model, self.steps
+        return {
+            *(name for owner in (model, *model.layout.nodes) for name in variables_of(type(owner))),
+            *(name for step in steps.names for name in steps.list_parameters(step)),
+            *(field.name for cls in steps.message_classes for field in fields(cls)),
+        }
 
     def list_initial_states(self) -> list[State]:
         states = []
@@ -83,7 +107,7 @@ class Interpreter:
                 run.write(place, value)
             for message in start.sent:
                 run.send(message)
-            self._note_sends(run, None)
+            note_sends(run, None)
             state = State(run.delta)
             if not self._is_violated(self.invariants.check_start(run.delta), None, state, Location("", 0)):
                 states.append(state)
@@ -91,9 +115,10 @@ class Interpreter:
 
     def apply(self, state: State, reading: Reading, where: Location) -> list[State]:
         """Return the states that a reading can lead to."""
+        self.where = where
         if self._complete_sends and isinstance(reading, SavedStep):
-            successors = self._apply_one(self._forget_sends(state), reading, where)
-            return [self._forget_sends(after) for after in successors]
+            successors = self._apply_one(forget_sends(self.context, state), reading, where)
+            return [forget_sends(self.context, after) for after in successors]
         if reading.previous is None:
             return self._apply_one(state, reading, where)
         starts = self.apply(state, reading.previous, where)
@@ -121,16 +146,32 @@ class Interpreter:
                 return []
         if reading.action is None and reading.receives is None:
             return self._apply_facts(state, reading, node)
-        if node is not None and not self._holds(state, node, reading.before, Stage.BEFORE):
-            return []
+        if node is not None and reading.before:
+            state = state.copy()
+            if not self._holds(state, node, reading.before, Stage.BEFORE):
+                return []
         if isinstance(reading.receives, (list, tuple)):
             return self._apply_batch(state, reading, node, where)
         successors: list[State] = []
-        for step in self._find_steps(state, reading, node):
-            owner = node or get_actor(step)
-            if node is not None or self._holds(state, owner, reading.before, Stage.BEFORE):
-                successors += self._take(state, step, reading, owner, where)
+        if len(steps := self._find_steps(state, reading, node)) > 1:
+            state = replace(state, liberties=self._add_guesses(state.liberties, steps))
+        for step in steps:
+            owner, start = node or get_actor(step), state
+            if node is None and reading.before:
+                start = state.copy()
+                if not self._holds(start, owner, reading.before, Stage.BEFORE):
+                    continue
+            successors += self._take(start, step, reading, owner, where)
         return successors
+
+    def _add_guesses(self, liberties: Liberties, candidates: Collection[Instance]) -> Liberties:
+        """Count the guess between the steps that one reading may mean."""
+        first = next(iter(candidates))
+        if first.name not in self.steps.fixed:
+            return add_liberty(liberties, Liberty.GUESSED_MESSAGES, type(first.args[-1]).__name__)
+        for name in list_guessed_parameters(self.steps.list_parameters(first.name), candidates).values():
+            liberties = add_liberty(liberties, Liberty.GUESSED_ARGUMENTS, f"{name} of {first.name}")
+        return liberties
 
     def _assign(self, state: State, node: Node | None, values: Facts, where: Location) -> State:
         with running(run := Execution(self.context, dict(state.delta))):
@@ -140,16 +181,17 @@ class Interpreter:
                 self.assigned[name] = where
         move = Move(None, where, False, run.old, changed=_list_changed(run))
         self._note_owners(run)
-        return State(run.delta, Path(move, state.path))
+        return State(run.delta, Path(move, state.path), state.liberties)
 
     def _apply_facts(self, state: State, reading: Reading, node: Node | None) -> list[State]:
         """Apply a reading without a step."""
-        delta = state.delta
-        if not self._holds(state, node, reading.before, Stage.BEFORE):
+        after = State(dict(state.delta) if reading.sends else state.delta, state.path, state.liberties)
+        if not self._holds(after, node, reading.before, Stage.BEFORE):
             return []
-        if reading.sends and not self._match_sends(state, delta := dict(delta), reading.sends, node, None):
+        senders = [node] if node else [None, *self.context.model.layout.nodes]
+        if reading.sends and not self._match_sends(state, after.delta, reading.sends, senders, None):
             return []
-        return [State(delta, state.path)] if self._holds(state, node, reading.after, Stage.BEFORE) else []
+        return [after] if self._holds(after, node, reading.after, Stage.BEFORE) else []
 
     # -- finding steps
 
@@ -196,9 +238,8 @@ class Interpreter:
             handler = abridge(reading.action or "any handler")
             subject = describe(pattern) if "type" in pattern else f"a message for {handler}"
             suffix = f" to {abridge(pattern['dst'])}" if "type" not in pattern and "dst" in pattern else ""
-            text = f"{subject}{suffix} is not in flight" + " at the head of a channel" * (
-                self.context.model.network == "fifo"
-            )
+            place = " at the head of a channel" if self.context.network.kind.is_ordered else ""
+            text = f"{subject}{suffix} is not in flight{place}"
             self._reject(state, explain_missing_message(pattern, others, text))
         return found
 
@@ -214,13 +255,15 @@ class Interpreter:
         given = reading.choices
         choices = {**given, "batch": is_batch} if isinstance(given, Mapping) else (is_batch, *given)
         self.had_open_receipt = True
-        return [
+        successors = [
             after
             for name in ([reading.action] if reading.action else names)
             for after in self._apply_one(
                 state, replace(reading, action=name, receives=None, choices=choices, assign=None), where
             )
         ]
+        self.lacked_message |= not successors
+        return successors
 
     # -- taking a step
 
@@ -229,28 +272,47 @@ class Interpreter:
     ) -> Iterator[State]:
         """Yield the successors by one step that agree with the reading."""
         actor = get_actor(step)
-        if self._complete_sends and step.kind != "fault":
-            for message in self.context.base.get(state, (_UNLOGGED, actor)) or ():
-                text = (
-                    f"{actor} sent {describe(message)} in the model, but the log goes on without showing it"
-                )
-                self._reject(state, Mismatch(Stage.SENDS, text))
-                return
+        checks_sends = self._complete_sends and step.kind != "fault"
+        if checks_sends and not self._has_shown_sends(state, [actor]):
+            return
         for run in self._execute(state, step, reading.choices):
-            self._note_sends(run, actor)
-            if reading.sends and not self._match_sends(state, run.delta, reading.sends, owner, step):
-                continue
+            note_sends(run, actor)
+            if checks_sends or reading.sends:
+                senders = list_senders(run, actor)
+                if checks_sends and not self._has_shown_sends(state, senders[1:]):
+                    continue
+                if not self._match_sends(state, run.delta, reading.sends, [owner, *senders], step):
+                    continue
+                is_logged = reading is not _ANY_STEP and not isinstance(reading, SavedStep)
+                if self._sends_are_inline and is_logged and self._omits_a_send(state, step, run, senders):
+                    continue
             changed = _list_changed(run)
             is_hidden = reading is _ANY_STEP
             copies = {cell: run.delta[cell] for cell in changed if type(cell) is Envelope}
             move = Move(step, where, is_hidden, run.old, run.picks, run.chosen, copies, run.recorded, changed)
-            after = State(run.delta, Path(move, state.path))
+            after = State(run.delta, Path(move, state.path), self._add_liberties(state, move, run))
             if not self._holds(after, owner, reading.after, Stage.AFTER, (state, step, run)):
                 continue
             violated = self.invariants.check_change(state.delta, run.delta, changed)
             if not self._is_violated(violated, state.delta, after, where):
                 self.taken.add(step.name)
                 yield after
+
+    def _add_liberties(self, state: State, move: Move, run: Execution) -> Liberties:
+        """Return the liberties of a run after one more step."""
+        liberties, step, network = state.liberties, cast("Instance", move.step), self.context.network
+        if move.is_hidden:
+            liberties = add_liberty(liberties, Liberty.HIDDEN_STEPS, step.name)
+        elif run.picks and run.has_guessed:
+            liberties = add_liberty(liberties, Liberty.GUESSED_CHOICES, step.name)
+        if run.skipped is None and step.kind != "fault":
+            liberties = add_liberty(liberties, Liberty.DUPLICATED_MESSAGES, type(step.args[-1]).__name__)
+        elif run.skipped:
+            liberties = add_liberty(liberties, Liberty.SKIPPED_MESSAGES, count=run.skipped)
+        for message in run.sent if self._counts_copies else ():
+            if network.count(run, network.intern(message)) > 1:
+                liberties = add_liberty(liberties, Liberty.UNMERGED_MESSAGES, type(message).__name__)
+        return liberties
 
     def _execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
         """Yield a run of the step for each allowed combination of choices in which it is enabled."""
@@ -302,42 +364,44 @@ class Interpreter:
             cells = (*(run.reads or ()), *filter(is_variable, run.old))
             self.touched.update(getattr(cell, "owner", None) for cell in cells if cell not in budgets)
 
-    def _note_sends(self, run: Execution, actor: Node | None) -> None:
-        if run.get((_UNLOGGED, actor)):
-            run.delta[_UNLOGGED, actor] = ()
-        for message in run.sent:
-            cell = _UNLOGGED, message.src or actor
-            run.delta[cell] = (*(run.get(cell) or ()), message)
-
-    def _forget_sends(self, state: State) -> State:
-        """Return the state without any message that the log has yet to show."""
-        cells = [(_UNLOGGED, sender) for sender in (None, *self.context.model.layout.nodes)]
-        shown = {cell: () for cell in cells if self.context.base.get(state, cell)}
-        return State({**state.delta, **shown}, state.path)
-
     # -- comparing with the log
+
+    def _has_shown_sends(self, state: State, senders: Sequence[Node | None]) -> bool:
+        """Return whether the log has shown all messages of the last steps of these nodes."""
+        for sender in senders:
+            if unshown := list_unshown(self.context, state.delta, [sender]):
+                text = f"{sender} sent {describe(unshown[0])} in the model"
+                self._reject(state, Mismatch(Stage.SENDS, f"{text}, but the log goes on without showing it"))
+                return False
+        return True
+
+    def _omits_a_send(self, state: State, step: Instance, run: Execution, senders: list[Node | None]) -> bool:
+        unshown = list_unshown(self.context, run.delta, senders) if run.sent else []
+        if unshown:
+            text = f"{step.label()} sends {describe(unshown[0])} in the model, but the log does not show it"
+            self._reject(state, Mismatch(Stage.SENDS, text))
+        return bool(unshown)
 
     def _match_sends(
         self,
         state: State,
         delta: Cells,
         sends: Facts | Sequence[Facts],
-        node: Node | None,
+        senders: Sequence[Node | None],
         step: Instance | None,
     ) -> bool:
-        """Remove the logged messages from those that their senders' last steps sent."""
-        view = Execution(self.context, delta)
+        """Remove the logged messages from the unshown ones. Without `src`, any of `senders` may be meant."""
+        if not sends:
+            return True
         for pattern in sorted(sends, key=len, reverse=True) if isinstance(sends, list | tuple) else [sends]:
             self.steps.resolve_pattern(pattern := cast("Facts", pattern))
-            sender = self.variables.get_node(pattern["src"]) if pattern.get("src") is not None else node
-            sent: Sequence[Message] = view.get((_UNLOGGED, sender)) or ()
-            index = next((i for i, one in enumerate(sent) if find_difference(one, pattern) is None), None)
-            if index is None:
-                subject = step.label() if step else f"the last step of {sender}"
-                text = f"{subject} sends no {describe(pattern)}" + ("" if sent else ", and nothing else")
-                self._reject(state, replace(explain_missing_message(pattern, sent, text), stage=Stage.SENDS))
+            is_named = pattern.get("src") not in (None, ...)
+            meant = [self.variables.get_node(pattern["src"])] if is_named else list(dict.fromkeys(senders))
+            if not show_send(self.context, delta, pattern, meant):
+                subject = step.label() if step else f"the last step of {meant[0] or 'any node'}"
+                unshown = list_unshown(self.context, delta, meant)
+                self._reject(state, explain_unsent(subject, pattern, unshown))
                 return False
-            delta[_UNLOGGED, sender] = (*sent[:index], *sent[index + 1 :])
         return True
 
     def _holds(
@@ -348,7 +412,10 @@ class Interpreter:
         stage: Stage,
         cause: tuple[State, Instance, Execution] | None = None,
     ) -> bool:
-        """Return whether a state has the logged values. `cause` is the step that has just led to it."""
+        """Return whether a state has the logged values. `cause` is the step that has just led to it.
+
+        The entries of tables that the log omits are added to the state's liberties, so it must not be shared.
+        """
         if not facts:
             return True
         delta, shared, plain = state.delta, self.context.base.cells, self.variables.plain_cells[node]
@@ -368,7 +435,20 @@ class Interpreter:
                     mismatch = Mismatch(stage, text, details, accessor.cells, matched=matched)
                     self._reject(cause[0] if cause else state, mismatch)
                 return False
+            if type(actual) is dict and isinstance(logged, Mapping) and len(logged) < len(actual):
+                self._note_partial_table(state, accessor, actual, logged)
         return True
+
+    def _note_partial_table(
+        self, state: State, table: Accessor, actual: dict[Any, Any], logged: Facts
+    ) -> None:
+        count = len(actual) - len(logged)
+        state.liberties = add_liberty(state.liberties, Liberty.UNSHOWN_ENTRIES, table.name, count)
+        if table.cells and table.name not in self.omitted_entries:
+            declared = table.read(self._declared_values)
+            changed = (name for name, value in actual.items() if value != declared.get(name))
+            if any(not any(matches(name, shown) for shown in logged) for name in changed):
+                self.omitted_entries[table.name] = self.where
 
     def _is_violated(
         self, violated: Instance | None, before: Cells | None, after: State, where: Location

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.sources.rows import Header
@@ -36,6 +36,30 @@ class Log(RecordReader):
     def _find_header(self, start: Sequence[str]) -> Header | None:
         """Go by the suffix alone: mappings for `follow` get the lines of other tables as text."""
         return super()._find_header(start) if self._has_table_suffix() else None
+
+
+class Excerpt(NamedTuple):
+    """Some records of a log, each with its line."""
+
+    records: Sequence[Record]
+    line_count: int
+    """That of the whole log."""
+
+
+class _ExcerptLog(Log):
+    def __init__(self, name: str, excerpt: Excerpt, options: ReadOptions) -> None:
+        super().__init__(name, (), options)
+        self._records, self._line_count = excerpt
+
+    def read(self) -> Iterator[Record]:
+        return iter(self._records)
+
+
+Source = Path | Sequence[Any] | Excerpt
+
+
+def open_log(name: str, source: Source, options: ReadOptions) -> Log:
+    return _ExcerptLog(name, source, options) if isinstance(source, Excerpt) else Log(name, source, options)
 
 
 @contextmanager

@@ -71,9 +71,11 @@ def explain_fact(accessor: Accessor, actual: Any, logged: Any, when: str) -> str
     return f"{when}{accessor.text} is {describe(actual)}, but the log has {describe(logged)}"
 
 
-def describe_reads(step: Instance, run: Execution) -> tuple[str, ...]:
-    """Describe the values that a step read, in the state before it."""
-    cells = sorted((cell for cell in run.reads or () if isinstance(cell, Place | Collection)), key=str)
+def describe_reads(step: Instance, run: Execution, only: Iterable[Cell] = ()) -> tuple[str, ...]:
+    """Describe the values that a step read, or `only` some, in the state before it."""
+    cells = sorted(
+        (cell for cell in only or run.reads or () if isinstance(cell, Place | Collection)), key=str
+    )
     values = [f"{cell} = {describe(decode(cell, run.old.get(cell, run.get(cell))))}" for cell in cells]
     return (f"{step.name} read {_join_some(values, 2 * _MAX_LISTED)}",) if values else ()
 
@@ -92,7 +94,7 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
     if not frames:
         return Mismatch(Stage.GUARD, f"{step.label()} is not enabled", describe_reads(step, run))
     frame, line = frames[-1]
-    read_count, run.reads = len(run.reads or ()), set()
+    step_reads, run.reads = run.reads or set(), set()
     reasons = explain_guard(frame, line)
     details = [f"{name} = {value}" for reason in reasons for name, value in reason.values if value[:1] != "<"]
     source = linecache.getline(frame.f_code.co_filename, line).strip()
@@ -105,12 +107,15 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
     )
     values = (_join_some(dict.fromkeys(details), _MAX_LISTED),) if details else ()
     named = [cell for cell in run.reads if is_variable(cell) and f".{cell.name}" in condition]
+    run.reads = run.reads or step_reads  # a condition on local variables depends on all that the step read
+    if unnamed := [cell for cell in run.reads if is_variable(cell) and cell not in named]:
+        values += describe_reads(step, run, unnamed)
     return Mismatch(
         Stage.GUARD,
         f"{text} ({place})",
         values,
         named or tuple(filter(is_variable, run.reads)),
-        matched=read_count,
+        matched=len(step_reads),
     )
 
 

@@ -1,5 +1,6 @@
 """The messages in flight along a log, indexed by the fields that the log shows.
 
+The rules are those of the model's `NetworkKind`, with one difference.
 Losing and duplicating a message are not separate steps here. A lost message is simply never delivered; on a
 FIFO channel, later messages may skip it if the model allows losses. If the model allows duplicates, a
 delivered message can be delivered again.
@@ -14,6 +15,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import key
 from dscheck.trace_validation.matching import ATOMS, NUMBER, find_difference, get_field
@@ -124,7 +126,7 @@ class Network:
     """The semantics of a model's network, on the cells of any state."""
 
     def __init__(self, model: Model) -> None:
-        self._kind = model.network
+        self.kind = NETWORK_KINDS[model.network]
         self.may_lose = "lose" in model.layout.budgets
         self.may_duplicate = "duplicate" in model.layout.budgets
         self.has_merged = False
@@ -132,6 +134,10 @@ class Network:
         self.was_inspected = False
         """Whether the model has looked at the messages in flight, so that a loss may make a difference."""
         self.tables: dict[type[Message], _MessageTable] = {}
+
+    def count_equal_messages(self) -> None:
+        """Keep the copies of a message apart from now on, as a real network does."""
+        self.kind = self.kind._replace(counts_copies=True)
 
     def intern(self, message: Message) -> Envelope:
         if (table := self.tables.get(type(message))) is None:
@@ -141,19 +147,19 @@ class Network:
     def put(self, store: Store, message: Message) -> None:
         envelope = self.intern(message)
         held = store.get(envelope)
-        if self._kind == "fifo":
+        if self.kind.is_ordered:
             store.set(envelope.channel, (*(store.get(envelope.channel) or ()), envelope))
-        if held < _COPY or self._kind in ("bag", "fifo"):
+        if held < _COPY or self.kind.counts_copies:
             store.set(envelope, held + _COPY)
-        elif self._kind == "set" and not self.may_duplicate:
+        elif self.kind.removes_delivered and not self.may_duplicate:
             self.has_merged = True
 
     def take(self, store: Store, envelope: Envelope, position: int = 0, *, is_lost: bool = False) -> None:
         """Remove a message, and on a FIFO channel the `position` messages before it."""
-        if self._kind == "persistent":
+        if not self.kind.removes_delivered:
             return
         flag = _DELIVERED if self.may_duplicate and not is_lost else 0
-        if self._kind == "fifo":
+        if self.kind.is_ordered:
             queue = store.get(envelope.channel)
             for skipped in queue[:position]:
                 store.set(skipped, store.get(skipped) - _COPY)
@@ -177,7 +183,7 @@ class Network:
         With `is_exact`, losses and duplicates are steps of their own, as in a search.
         """
         held = store.get(envelope)
-        if self._kind != "fifo":
+        if not self.kind.is_ordered:
             return [0] if held >= _COPY else [None] if held and not is_exact else []
         queue = store.get(envelope.channel) or ()
         reachable = queue if self.may_lose and not is_exact and held >= _COPY else queue[:1]

@@ -5,22 +5,25 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.values import format_value
 from dscheck.common.account import Account
-from dscheck.common.formatting import join_with_and, plural
-from dscheck.common.option_names import format_option
+from dscheck.common.formatting import join_with_and
 from dscheck.common.verdict import Verdict
 from dscheck.histories.errors import HistoryError
-from dscheck.trace_validation.accounting import build_account
-from dscheck.trace_validation.attempt import Attempt
+from dscheck.trace_validation.accounting import build_account, measure_coverage
+from dscheck.trace_validation.attempt import Attempt, describe_interrupt
 from dscheck.trace_validation.decoding import build_trace, format_variables, get_label
+from dscheck.trace_validation.liberties import count_by_kind
 from dscheck.trace_validation.matching import describe_record
 from dscheck.trace_validation.mismatch import Stage
 from dscheck.trace_validation.result import Validation
 from dscheck.trace_validation.search import KEPT_MOVES, DeadEnd, Search, Snapshot
 from dscheck.trace_validation.state import Location
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
 
 _MAX_ADVISED: Final = 4
 
@@ -41,17 +44,43 @@ def _advise(attempt: Attempt) -> list[str]:
     return [f"to decide it, log {'; or '.join(wanted)}"] if wanted else []
 
 
+def _name_logs(names: Sequence[str]) -> str:
+    return join_with_and(names) if len(names) <= 3 else f"the {len(names)} logs"
+
+
+def describe_interruption(model: Model, logs: Sequence[str], interrupt: KeyboardInterrupt) -> Validation:
+    """Return the result if a limit or Ctrl-C came while no search was running."""
+    return Validation(
+        verdict=Verdict.UNDECIDED,
+        headline=f"{_name_logs(logs)} {'are' if len(logs) > 1 else 'is'} undecided",
+        model=str(model),
+        params=model.params,
+        logs=tuple(logs),
+        reasons=(describe_interrupt(interrupt),),
+        was_interrupted=True,
+    )
+
+
 class Report:
     """Builds the result of an attempt."""
 
-    def __init__(self, attempt: Attempt) -> None:
+    def __init__(self, attempt: Attempt, remarks: Account) -> None:
+        """`remarks` is what other attempts add to the account."""
+        self._remarks = remarks
         self._attempt, self._request, self._model = attempt, attempt.request, attempt.model
         names = [log.name for log in attempt.logs]
-        self._subject = join_with_and(names) if len(names) <= 3 else f"the {len(names)} logs"
+        self._subject = _name_logs(names)
         self._is_plural = len(names) > 1
 
     def advise(self) -> list[str]:
         return _advise(self._attempt)
+
+    def describe_obstacle(self) -> str:
+        """Return a clause that says where and why an attempt found no run."""
+        search = self._attempt.search
+        if not (search and search.dead_end and search.dead_end.event and self._attempt.is_exhausted):
+            return "no run was found"
+        return f"{search.dead_end.event.where} does not fit: {search.dead_end.mismatch.text}"
 
     def describe_fit(self, search: Search) -> Validation:
         until, stop = self._request.until, self._attempt.stop
@@ -89,6 +118,7 @@ class Report:
         reasons = [
             stop,
             *([f"in the runs that were tried, {dead_end.mismatch.text}"] if dead_end else []),
+            *(dead_end.mismatch.details if dead_end else ()),
             *advice,
         ]
         headline = f"{self._subject} {'are' if self._is_plural else 'is'} undecided{place}"
@@ -117,10 +147,6 @@ class Report:
         logs, nodes = len(self._attempt.logs), len(self._model.layout.nodes)
         if mismatch.stage is Stage.NO_MESSAGE and 1 < logs < nodes:
             reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
-        if self._request.hidden:
-            reasons.append(
-                f"this assumes {self._describe_hidden()}; {format_option('max_hidden')} allows more"
-            )
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
         result = replace(result, finding=finding)
         return self._locate(result, event.where, event.record) if event else result
@@ -141,6 +167,9 @@ class Report:
             step_lines=step_lines,
             events=self._attempt.search.furthest if self._attempt.search else 0,
             account=account,
+            liberties=count_by_kind(last.state.liberties if last else {}),
+            was_interrupted=self._attempt.was_interrupted,
+            coverage=measure_coverage(self._attempt),
         )
 
     def _locate(self, result: Validation, where: Location, record: Any) -> Validation:
@@ -154,23 +183,8 @@ class Report:
             return f"{where} of {log.count_lines():,}" if is_counted else str(where)
         return str(where)
 
-    def _describe_hidden(self) -> str:
-        limit = plural(self._request.max_hidden, "hidden step")
-        return f"at most {limit} between two events ({', '.join(self._request.hidden or ())})"
-
     def _build_account(self) -> Account:
-        attempt, request = self._attempt, self._request
-        explained = attempt.search.furthest if attempt.search else 0
-        account = build_account(attempt.interpreter, attempt.reader, explained, request.properties)
-        assumptions = [self._describe_hidden()] if request.hidden else []
-        if attempt.search and len(attempt.streams) > 1 and request.properties:
-            assumptions.append(
-                "one of the possible orders of the events; the invariants were checked in that one"
-            )
-        own = Account(
-            assumptions=tuple(assumptions), allow_vacuous=request.allow_vacuous, strict=request.strict
-        )
-        return sum((log.account for log in attempt.logs), Account()) + account + own
+        return build_account(self._attempt) + self._remarks
 
 
 def _describe_last_write(dead_end: DeadEnd) -> str:

@@ -4,20 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
+from enum import Enum, auto
 from typing import Any, Final
 
 from dscheck.histories.sources.records import ReadOptions
+from dscheck.trace_validation.logs import Source
 
 DEFAULT_MAX_HIDDEN: Final = 3
 DEFAULT_MAX_STEPS: Final = 100_000
+
+
+class Order(Enum):
+    """How time stamps restrict the order of events."""
+
+    ANY = auto()
+    """Not at all; an event that is taken too early is only counted."""
+    TIME = auto()
+    """Only events with equal time stamps can be swapped."""
+    SKEWED_TIME = auto()
+    """As TIME, but a receipt may wait for its message, since the sender's clock may be ahead."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
     """The arguments of `follow`, and internal settings that differ between attempts to match the log."""
 
-    sources: Sequence[tuple[str, Path | Sequence[Any]]]
+    sources: Sequence[tuple[str, Source]]
     """The name and content of each log."""
     read_options: ReadOptions = field(default_factory=ReadOptions)
     mapping: Callable[..., Any] | None = None
@@ -32,6 +44,17 @@ class Request:
     allow_vacuous: bool = False
     strict: bool = False
     progress: Callable[[Mapping[str, float]], None] | None = None
+    order_by: str | None = None
+    """The field by which the user wants the events sorted; "" for none, and None to look for one."""
+    each: str = ""
+    """The field by which the log was split into runs."""
+    time_field: str = ""
+    """The field of the time stamps, whether it was given or found."""
+    order: Order = Order.ANY
+    counts_copies: bool = False
+    """Whether equal messages stay apart, although the model's network would merge them."""
+    sends_are_inline: bool = False
+    """Whether the record of a step must show all its messages itself."""
     tries_all_orders: bool = False
     """Whether to try every interleaving of the events of different logs or nodes, instead of one."""
     last_event: int | None = None

@@ -12,7 +12,7 @@ from dscheck.checker.traces.pictures.page import PageContent, render_page
 from dscheck.checker.traces.terminal import format_finding, format_start, format_step
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account
-from dscheck.common.formatting import format_duration, shorten
+from dscheck.common.formatting import format_duration, plural, shorten
 from dscheck.common.junit import Case, render_suite
 from dscheck.common.outcome import Outcome
 from dscheck.common.stored import VALIDATION
@@ -22,6 +22,8 @@ from dscheck.common.verdict import Verdict
 _PRINTED_STEPS: Final = 4
 _PRINTED_EFFECTS: Final = 4
 _PRINTED_STATES: Final = 6
+_PRINTED_RUNS: Final = 10
+_RUN_VERDICTS: Final = {Verdict.VIOLATED: "refuted", Verdict.UNDECIDED: "undecided", Verdict.HOLDS: "fits"}
 _MAX_WIDTH: Final = 200
 _ROLES: Final = {Verdict.HOLDS: "good", Verdict.VIOLATED: "bad", Verdict.UNDECIDED: "warning"}
 _CSS_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.VIOLATED: "broken", Verdict.UNDECIDED: "unknown"}
@@ -57,6 +59,16 @@ class Validation(Outcome):
     """The number of events that the run explains."""
     account: Account = field(default_factory=Account)
     seconds: float = 0.0
+    liberties: Mapping[str, int] = field(default_factory=dict)
+    """What the run assumes although the log does not show it, counted by kind, such as `hidden_steps`."""
+    coverage: Mapping[str, Mapping[str, bool]] = field(default_factory=dict)
+    """For each `step`, `variable`, `message field` and `property`, by name: whether the log tested it."""
+    runs: tuple[Validation, ...] = ()
+    """With `each` or `separate`: the result of each run. The place and trace above are those of the worst."""
+    run: str | None = None
+    """In one of those results: the name of the run."""
+    was_interrupted: bool = False
+    """Whether Ctrl-C, or the limit on time or memory, stopped it."""
 
     def sentence(self) -> str:
         return self.headline
@@ -66,9 +78,15 @@ class Validation(Outcome):
         yield from (Line("plain", f"  {text}") for text in self._list_reasons())
         if self.finding is not None:
             yield from format_finding(self.finding)
-        if self.verdict is not Verdict.VIOLATED:
+        if self.runs:
+            yield Line("plain", "")
+            yield from (
+                Line(_ROLES[verdict], f"  {name:<9} {text}") for verdict, name, text in self._list_runs()
+            )
+        if self.verdict is not Verdict.VIOLATED or self.runs:
             yield Line("plain", "")
             yield from self.account.lines()
+            yield from (Line("warning", f"  {'warning':<9} {text}") for text in self._list_warnings())
             yield Line("note", f"  {'cost':<9} {format_duration(self.seconds)}")
         if self.trace and self.trace.steps and not self.logs:
             yield from self._format_story(self.trace)
@@ -78,6 +96,19 @@ class Validation(Outcome):
 
     def _list_reasons(self) -> list[str]:
         return [*self.reasons, *([f"the record is {self.record}"] if self.record else [])]
+
+    def _list_warnings(self) -> tuple[str, ...]:
+        return () if self.account.strict else self.account.warnings  # they are doubts then
+
+    def _list_runs(self) -> Iterator[tuple[Verdict, str, str]]:
+        """Yield a verdict, its name and a text for the first runs of each verdict, and for the rest."""
+        for verdict, name in _RUN_VERDICTS.items():
+            runs = [run for run in self.runs if run.verdict is verdict]
+            for run in runs[:_PRINTED_RUNS]:
+                detail = plural(run.events, "event") if run else run.headline
+                yield verdict, name, f"{shorten(str(run.run), _MAX_WIDTH)}: {detail}"
+            if len(runs) > _PRINTED_RUNS:
+                yield verdict, name, f"{len(runs) - _PRINTED_RUNS:,} more; the JSON output lists them"
 
     def _format_story(self, trace: Trace) -> Iterator[Line]:
         yield Line("plain", "")
@@ -133,6 +164,10 @@ class Validation(Outcome):
             "events": self.events,
             "account": self.account.to_json(),
             "seconds": self.seconds,
+            "liberties": dict(self.liberties),
+            "coverage": {kind: dict(parts) for kind, parts in self.coverage.items()},
+            "run": self.run,
+            "runs": [run.to_json() for run in self.runs],
         }
 
     def to_html(self) -> str:
@@ -141,7 +176,10 @@ class Validation(Outcome):
         if trace is not None:
             placed = zip(trace.steps, self.step_lines, strict=True)
             trace = replace(trace, steps=tuple(replace(step, place=place) for step, place in placed))
-        rows = () if self.verdict is Verdict.VIOLATED else (*self.account.rows(), *self.account.doubt_rows())
+        rows = [(name, text) for _, name, text in self._list_runs()]
+        if self.verdict is not Verdict.VIOLATED or self.runs:
+            rows += (*self.account.rows(), *self.account.doubt_rows())
+            rows += (("warning", text) for text in self._list_warnings())
         content = PageContent(
             title=self.headline,
             kind=_CSS_CLASSES[self.verdict],
@@ -153,12 +191,17 @@ class Validation(Outcome):
         return render_page(content)
 
     def to_junit(self) -> str:
-        """Return a JUnit XML report with one test case."""
+        """Return a JUnit XML report with a test case for each run."""
+        cases = [run._build_case() for run in self.runs]
+        if not self.runs or (not self and all(self.runs)):
+            cases.append(self._build_case())
+        return render_suite(self.model, self.seconds, cases, str(self))
+
+    def _build_case(self) -> Case:
         kinds = {Verdict.VIOLATED: "failure", Verdict.UNDECIDED: "error"}
         problem = (kinds[self.verdict], self.headline) if self.verdict in kinds else None
-        line = self.line if self.logs else None
-        case = Case(", ".join(self.logs) or "story", problem, self.account, self.file or "", line or 0)
-        return render_suite(self.model, self.seconds, [case], str(self))
+        name, line = self.run or ", ".join(self.logs) or "story", self.line if self.logs else None
+        return Case(name, problem, self.account, self.file or "", line or 0)
 
     def to_itf(self) -> str | None:
         """Return the trace in the Informal Trace Format; None if there is none."""

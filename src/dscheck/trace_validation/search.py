@@ -10,17 +10,22 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.trace_validation.events import Event, Stream, get_clock_sum, is_before
+from dscheck.trace_validation.events import Event
 from dscheck.trace_validation.execution import Execution
+from dscheck.trace_validation.liberties import Liberty, add_liberty
 from dscheck.trace_validation.mismatch import Mismatch
+from dscheck.trace_validation.request import Order, Request
+from dscheck.trace_validation.sends import list_unshown
 from dscheck.trace_validation.state import Cells, Location, State, is_variable
+from dscheck.trace_validation.streams import Stream, get_clock_sum, get_time, is_before
+from dscheck.trace_validation.ties import Ties
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.trace_validation.interpreter import Interpreter
-    from dscheck.trace_validation.request import Request
 
 _BEAM_WIDTH: Final = 32
 _MAX_DIAGNOSES: Final = 10
@@ -47,6 +52,8 @@ class Snapshot:
     state: State
     in_flight: Sequence[Message] = ()
     """Only for the goals of a partial search."""
+    unshown: Sequence[Message] = ()
+    """The messages of the nodes' last steps that the log has not shown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +65,10 @@ class DeadEnd:
     """None if the initial states fail."""
     mismatch: Mismatch
     snapshot: Snapshot
+
+
+def _count_duplicates(state: State) -> int:
+    return sum(count for (kind, _), count in state.liberties.items() if kind is Liberty.DUPLICATED_MESSAGES)
 
 
 class Search:
@@ -73,9 +84,10 @@ class Search:
     ) -> None:
         hidden, tries_all_orders = request.hidden or (), request.tries_all_orders
         self._interpreter, self._base = interpreter, interpreter.context.base
-        self._streams, self._has_clocks, self._tries_all_orders = streams, has_clocks, tries_all_orders
+        self._streams, self.has_clocks, self._tries_all_orders = streams, has_clocks, tries_all_orders
         self._hidden, self._max_hidden = hidden, request.max_hidden if hidden else 0
         self._keeps_run, self._last_event = request.keep_run, request.last_event
+        self._order = request.order
         self._is_partial = request.until is not None
         """Whether to find all states at the end of the first stream, instead of one at the end of all."""
         self._width = 1 if hidden or tries_all_orders else _BEAM_WIDTH
@@ -97,6 +109,9 @@ class Search:
         self.uncertain: Counter[Any] = Counter()
         """How often each variable differed between alternative states."""
         self.hidden_tried: Counter[str] = Counter()
+        self.needs_more_hidden = False
+        """Whether the limit on hidden steps kept the search from some state."""
+        self.ties = Ties(interpreter)
 
     def run(self) -> None:
         """Search until a goal is found, or all goals of a partial search, or nothing is left."""
@@ -177,8 +192,14 @@ class Search:
         for level in range(self._max_hidden + 1):
             if level:
                 layer = self._take_hidden_steps(layer, seen, enabled[0][1].where)
+            if not layer:
+                break
+            if self._hidden and level == self._max_hidden and not self.needs_more_hidden:
+                self.needs_more_hidden = self._has_new_successor(layer, seen, enabled[0][1].where)
             for index, successors in self._apply_events(layer, enabled):
                 is_dead_end, self._current_stream = False, index
+                if len(enabled) > 1:
+                    self._count_order(successors, heads[index], enabled)
                 after = (*position[:index], position[index] + 1, *position[index + 1 :])
                 is_last = level == self._max_hidden and (
                     not self._tries_all_orders or index == enabled[-1][0]
@@ -193,30 +214,55 @@ class Search:
         events = [(index, head) for index, head in enumerate(heads) if head]
         if len(events) == 1:
             return events
-        if not self._has_clocks:
-            return sorted(events, key=lambda pair: pair[0] != self._current_stream)
-        events.sort(key=lambda pair: get_clock_sum(pair[1]))
-        return [
-            (index, event)
-            for count, (index, event) in enumerate(events)
-            if not any(is_before(earlier, event) for _, earlier in events[:count])
-        ]
+        if self.has_clocks:
+            events.sort(key=lambda pair: get_clock_sum(pair[1]))
+            events = [
+                (index, event)
+                for count, (index, event) in enumerate(events)
+                if not any(is_before(earlier, event) for _, earlier in events[:count])
+            ]
+        else:
+            events.sort(key=lambda pair: pair[0] != self._current_stream)
+        if self._order is not Order.ANY:
+            events.sort(key=lambda pair: get_time(pair[1]))
+        if self._order is Order.TIME:
+            return [pair for pair in events if get_time(pair[1]) == get_time(events[0][1])]
+        return events
+
+    def _count_order(
+        self, states: list[State], taken: Event | None, enabled: list[tuple[int, Event]]
+    ) -> None:
+        """Count an event that was taken while others could have come next."""
+        assert taken is not None
+        others = [get_time(event) for _, event in enabled if event is not taken]
+        if min(others) > get_time(taken):
+            return
+        kind = Liberty.REORDERED_EVENTS if min(others) < get_time(taken) else Liberty.INTERLEAVED_EVENTS
+        for state in states:
+            state.liberties = add_liberty(state.liberties, kind)
 
     def _apply_events(
         self, states: list[State], enabled: Sequence[tuple[int, Event]]
     ) -> Iterator[tuple[int, list[State]]]:
         """Yield the successors by the first event that has some, or by each if all orders are tried."""
-        if len(self._streams) == 1 or self._tries_all_orders:
+        if len(self._streams) == 1:
             yield from ((index, found) for index, event in enabled if (found := self._apply(states, event)))
             return
-        interpreter, fallback = self._interpreter, None
+        interpreter, fallback, deadline = self._interpreter, None, None
         for index, event in enabled:
+            if deadline is not None and get_time(event) > deadline:
+                break
             interpreter.touched = touched = set[Any]()
             interpreter.lacked_message = interpreter.had_open_receipt = False
             successors = self._apply(states, event)
             interpreter.touched = None
+            if self._order is Order.SKEWED_TIME and not interpreter.lacked_message:
+                deadline = get_time(event)
+            if self._tries_all_orders:
+                yield from [(index, successors)] if successors else ()
+                continue
             self.order_matters |= not self._is_local(index, touched)
-            if successors and interpreter.lacked_message and not self._has_clocks:
+            if successors and interpreter.lacked_message and not self.has_clocks:
                 fallback = fallback or (index, successors)  # its message may still be sent
             elif successors:
                 yield index, successors
@@ -230,7 +276,7 @@ class Search:
         context = self._interpreter.context
         if len(owners) > 1 or None in owners or context.model in owners or context.network.has_merged:
             return False
-        if self._has_clocks:
+        if self.has_clocks:
             return True
         is_own = all(self._stream_of.setdefault(owner, stream) == stream for owner in owners)
         return is_own and not self._interpreter.had_open_receipt
@@ -239,6 +285,11 @@ class Search:
         self.where = where = event.where
         apply = self._interpreter.apply
         found = [after for state in states for one in event.readings for after in apply(state, one, where)]
+        if event.ignored:
+            self.ties.observe(event, found)
+        if len(event.readings) > 1:
+            for state in found:
+                state.liberties = add_liberty(state.liberties, Liberty.CHOSEN_READINGS)
         if len(found) > 1:
             found = list({self._base.fingerprint(state.delta): state for state in reversed(found)}.values())[
                 ::-1
@@ -259,14 +310,31 @@ class Search:
                         self.hidden_tried[after.path.move.step.name] += 1
         return layer
 
+    def _has_new_successor(self, states: list[State], seen: set[int], where: Location) -> bool:
+        """Return whether one more hidden step would lead to a state that was not seen."""
+        known = seen | {self._base.fingerprint(state.delta) for state in states}
+        apply_hidden = self._interpreter.apply_hidden
+        successors = (after for state in states for after in apply_hidden(state, self._hidden, where))
+        try:
+            return any(self._base.fingerprint(after.delta) not in known for after in successors)
+        except Exception:  # an error of the model beyond the limit is no part of this search
+            return True
+
     def _split(self, position: Position, states: list[State], *, is_last: bool) -> Iterator[_Option]:
         """Yield the states that were not visited yet, a beam at a time."""
-        for start in range(0, len(states), self._width):
-            beam = states[start : start + self._width]
-            is_final = is_last and start + self._width >= len(states)
+        groups = [states]
+        if len(states) > self._width:  # those with the fewest duplicates are likely to suffice
+            groups = [
+                list(same) for _, same in groupby(sorted(states, key=_count_duplicates), _count_duplicates)
+            ]
+        beams = [
+            one[start : start + self._width] for one in groups for start in range(0, len(one), self._width)
+        ]
+        for number, beam in enumerate(beams, 1):
+            is_final = is_last and number == len(beams)
             if self._base.is_undoable or not is_final:
                 visits = {(position, self._base.fingerprint(state.delta)): state for state in beam}
-                beam = [state for visit, state in visits.items() if visit not in self._visited]
+                beam[:] = [state for visit, state in visits.items() if visit not in self._visited]
                 self._visited.update(visits)
             if beam:
                 yield _Option(position, beam, is_final)
@@ -298,4 +366,5 @@ class Search:
         context = self._interpreter.context
         view = Execution(context, state.delta)
         messages = context.network.list_in_flight(view) if with_messages else ()
-        return Snapshot({cell: view.get(cell) for cell in context.variable_cells}, state, messages)
+        unshown = list_unshown(context, state.delta, (None, *context.model.layout.nodes))
+        return Snapshot({cell: view.get(cell) for cell in context.variable_cells}, state, messages, unshown)

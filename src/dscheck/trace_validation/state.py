@@ -18,6 +18,7 @@ from dscheck.checker.notation.values import key
 if TYPE_CHECKING:
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.rules.instances import Instance
+    from dscheck.trace_validation.liberties import Liberties
 
 Cell = Any
 Cells = dict[Cell, Any]
@@ -96,6 +97,11 @@ class State:
 
     delta: Cells
     path: Path | None = None
+    liberties: Liberties = field(default_factory=dict)
+
+    def copy(self) -> State:
+        """Return the same state, whose liberties can be replaced. The delta is shared."""
+        return State(self.delta, self.path, self.liberties)
 
 
 def is_variable(cell: Cell) -> bool:

@@ -297,6 +297,7 @@ class Steps:
         message, layout = envelope.message, self._model.layout
         faults.require_up(run, layout, message.dst)
         faults.require(not faults.is_cut_off(run, layout, message))
+        run.skipped = position
         if position is not None:
             self._network.take(run, envelope, position)
         self._model.handler(message).perform(self._model, message.dst, message)

@@ -15,6 +15,7 @@ from dscheck.checker.notation.inheritance import find_conflict
 from dscheck.checker.notation.lost_marks import find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param, parameters_of, resolve_parameters
 from dscheck.checker.notation.pinned import Count, PinnedCounterexample
@@ -42,7 +43,6 @@ Msg = TypeVar("Msg", bound=Message)
 
 _MAX_NODES = 10_000
 """More nodes could not be searched, and creating them would outlast any time limit."""
-_NETWORKS = ("set", "bag", "persistent", "fifo")
 
 
 class Model(VariableOwner):
@@ -87,10 +87,9 @@ class Model(VariableOwner):
                 f"{cls.__name__}.__init__: a model cannot define a constructor; write `def setup(self) -> "
                 "None`, and param(...) for arguments"
             )
-        if cls.network not in _NETWORKS:
-            raise ModelError(
-                f"{cls.__name__}.network = {cls.network!r}: write one of {', '.join(map(repr, _NETWORKS))}"
-            )
+        if cls.network not in tuple(NETWORK_KINDS):
+            kinds = ", ".join(map(repr, NETWORK_KINDS))
+            raise ModelError(f"{cls.__name__}.network = {cls.network!r}: write one of {kinds}")
         for name, variable in variables_of(cls).items():
             if not variable.durable:
                 raise ModelError(

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.messages import format_route
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.slot import Observation, State
@@ -52,11 +53,9 @@ class Delivery:
 class Network(ABC):
     """The messages in flight, as places of one model."""
 
-    removes_delivered = True
-    """Whether delivery or loss removes a message."""
-
     def __init__(self, model: Model, slots: Slots) -> None:
         self._model, self._slots = model, slots
+        self.removes_delivered = NETWORK_KINDS[model.network].removes_delivered
         self._places: dict[Hashable, Place] = {}
         self._sorted: list[Place] = []
         self._collections: dict[Any, Collection] = {}

@@ -14,6 +14,7 @@ from abc import abstractmethod
 from collections.abc import Hashable, Iterator
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.fifo import FifoNetwork
@@ -82,12 +83,6 @@ class SetNetwork(UnorderedNetwork):
         return self._slots[self.place(message)].observation
 
 
-class PersistentNetwork(SetNetwork):
-    """A network that can deliver a message any number of times. This covers loss, delay and duplication."""
-
-    removes_delivered = False
-
-
 class BagNetwork(UnorderedNetwork):
     """A network that counts the copies of each message."""
 
@@ -110,13 +105,8 @@ class BagNetwork(UnorderedNetwork):
         return self._slots[self.place(message)].view("present", bool).observation
 
 
-_NETWORKS: dict[str, type[Network]] = {
-    "set": SetNetwork,
-    "persistent": PersistentNetwork,
-    "bag": BagNetwork,
-    "fifo": FifoNetwork,
-}
-
-
 def create_network(model: Model, slots: Slots) -> Network:
-    return _NETWORKS[model.network](model, slots)
+    kind = NETWORK_KINDS[model.network]
+    if kind.is_ordered:
+        return FifoNetwork(model, slots)
+    return BagNetwork(model, slots) if kind.counts_copies else SetNetwork(model, slots)

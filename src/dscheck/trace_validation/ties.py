@@ -1,0 +1,199 @@
+"""Finds the fields that the default mapping ignored, but whose values are those of a part of the model.
+
+Such a field would have removed a guess, or been compared with a variable, if it had the model's name. Only
+the first records of each kind are examined.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, fields
+from itertools import pairwise, takewhile
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.parameters import FaultBudget
+from dscheck.checker.notation.values import key
+from dscheck.checker.notation.variables import variables_of
+from dscheck.trace_validation.liberties import list_guessed_parameters
+from dscheck.trace_validation.matching import matches
+from dscheck.trace_validation.readings import LogError, Reading
+from dscheck.trace_validation.steps import get_actor
+from dscheck.trace_validation.time_stamps import is_time_stamp
+
+if TYPE_CHECKING:
+    from dscheck.trace_validation.events import Event
+    from dscheck.trace_validation.interpreter import Interpreter
+    from dscheck.trace_validation.state import Location, State
+
+_RECORDS_PER_KIND: Final = 40
+_MAX_FIELDS: Final = 40
+_MAX_STATES: Final = 64
+_MIN_AGREEMENT: Final = 0.8
+_MIN_RECORDS: Final = 4
+_MIN_CHANGES: Final = 2
+_MIN_EARLY_CHANGES: Final = 5
+"""After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
+_NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
+
+
+@dataclass(slots=True)
+class _Sighting:
+    """The value of an ignored field in one record, and the parts of the model that may have that value."""
+
+    value: Any
+    step: str
+    is_redundant: bool
+    """Whether the record has the same value as its node or as an argument."""
+    arguments: set[str]
+    """The arguments that the record leaves open, and that can have the value."""
+    parts: dict[str, bool] = field(default_factory=dict)
+    """For each variable, choice and message field that the record does not show: whether it has the value."""
+
+
+class Ties:
+    """Compares the ignored fields of a log with the model."""
+
+    def __init__(self, interpreter: Interpreter) -> None:
+        self._interpreter = interpreter
+        self._sampled: Counter[tuple[Any, int]] = Counter()
+        self._sightings: defaultdict[str, dict[Location, _Sighting]] = defaultdict(dict)
+        self._domains: dict[tuple[str, str], list[Any]] = {}
+
+    def observe(self, event: Event, successors: Sequence[State]) -> None:
+        """Compare the ignored fields of an event with the states that it leads to."""
+        reading = event.readings[0]
+        kind = reading.action, len(event.ignored)
+        if not successors or self._sampled[kind] >= _RECORDS_PER_KIND:
+            return
+        self._sampled[kind] += 1
+        domains = dict(self._iter_open_arguments(reading))
+        parts = [part for state in successors[:_MAX_STATES] for part in self._iter_parts(event, state)]
+        given = reading.args.values() if isinstance(reading.args, Mapping) else reading.args
+        known = [reading.node, *given]
+        for name, value in _iter_values(event.ignored):
+            if name not in self._sightings and len(self._sightings) >= _MAX_FIELDS:
+                continue
+            arguments = {one for one, domain in domains.items() if _is_in_domain(value, domain)}
+            sighting = _Sighting(value, reading.action or "", value in known, arguments)
+            sighting = self._sightings[name].setdefault(event.where, sighting)
+            for part, actual in parts:
+                sighting.parts[part] = sighting.parts.get(part) or _agrees(actual, value)
+
+    def find(self) -> dict[str, str]:
+        """Return the ignored fields that are tied to the model, each with the reason."""
+        tied = {}
+        for name, by_place in self._sightings.items():
+            sightings = [by_place[where] for where in sorted(by_place)]
+            if _is_counter(name, sightings) or _repeats_a_field(sightings):
+                continue
+            if argument := _find_argument(sightings):
+                tied[name] = f"its values fit the argument {argument}, which was guessed"
+            elif part := _find_part(sightings):
+                tied[name] = f"its values follow {part}, which was not compared with it"
+        return tied
+
+    def _iter_open_arguments(self, reading: Reading) -> Iterator[tuple[str, list[Any]]]:
+        """Yield each argument of an action that a reading leaves to be guessed, with its possible values."""
+        steps, name = self._interpreter.steps, reading.action
+        if name is None or name not in steps.fixed or reading.receives is not None:
+            return
+        node = None if reading.node is None else self._interpreter.variables.get_node(reading.node)
+        candidates = steps.select(name, reading.args, node)
+        for index, parameter in list_guessed_parameters(steps.list_parameters(name), candidates).items():
+            if (name, parameter) not in self._domains:
+                values = {key(step.args[index]): step.args[index] for step in candidates}
+                self._domains[name, parameter] = list(values.values())
+            yield f"{parameter} of {name}", self._domains[name, parameter]
+
+    def _iter_parts(self, event: Event, state: State) -> Iterator[tuple[str, Any]]:
+        """Yield the name and value of each part of a step and its state that the record does not show."""
+        reading, variables = event.readings[0], self._interpreter.variables
+        move = state.path.move if state.path and state.path.move.where == event.where else None
+        node = None if reading.node is None else variables.get_node(reading.node)
+        if move and (step := move.step):
+            node = node or get_actor(step)
+            if not reading.choices:
+                yield from ((f"a choice of {step.name}", value) for value in move.chosen)
+            if step.args and isinstance(message := step.args[-1], Message):
+                shown = reading.receives if isinstance(reading.receives, Mapping) else {}
+                for name in (one.name for one in fields(message) if one.name not in (*shown, "dst")):
+                    yield f"the field {name} of a message", getattr(message, name)
+        facts = {path.rpartition(".")[2] for path in reading.after or ()}
+        for owner in filter(None, (node, self._interpreter.context.model)):
+            for name, variable in variables_of(type(owner)).items():
+                if name not in facts and not isinstance(variable, FaultBudget):
+                    yield f"the variable {name}", variables.peek(owner, name, state.delta)
+
+
+def _iter_values(ignored: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the fields, and the items of those that are objects or short lists."""
+    for name, value in ignored.items():
+        yield name, value
+        if isinstance(value, dict):
+            yield from ((f"{name}.{inner}", part) for inner, part in value.items())
+        elif isinstance(value, list) and len(value) <= _MIN_RECORDS:
+            yield from ((f"{name}.{index}", part) for index, part in enumerate(value))
+
+
+def _agrees(actual: Any, logged: Any) -> bool:
+    with suppress(LogError, TypeError, AttributeError):  # an ignored field can hold anything
+        return not callable(logged) and matches(actual, logged)
+    return False
+
+
+def _is_in_domain(logged: Any, domain: Sequence[Any]) -> bool:
+    """Return whether a value is in a domain. A node may have another name with the same number."""
+    number = _NUMBER_AT_END.search(str(logged)) if type(logged) in (int, str) else None
+    return any(
+        _agrees(value, logged)
+        or (number and isinstance(value, Node) and _NUMBER_AT_END.findall(value.name) == [number[0]])
+        for value in domain
+    )
+
+
+def _is_counter(name: str, sightings: Sequence[_Sighting]) -> bool:
+    """Return whether a field counts the lines, or is their time stamp."""
+    values = [sighting.value for sighting in sightings]
+    if len(values) < 2 or not all(type(value) in (int, float) for value in values):
+        return False
+    rises = [later - earlier for earlier, later in pairwise(values)]
+    if is_time_stamp(name, values[0]):
+        return min(rises) >= 0 and max(rises) > 0
+    return len(rises) > 1 and rises.count(1) >= _MIN_AGREEMENT * len(rises)
+
+
+def _repeats_a_field(sightings: Sequence[_Sighting]) -> bool:
+    return all(sighting.is_redundant for sighting in sightings) and _count_changes(sightings) > 0
+
+
+def _count_changes(sightings: Sequence[_Sighting]) -> int:
+    return sum(earlier.value != later.value for earlier, later in pairwise(sightings))
+
+
+def _find_argument(sightings: Sequence[_Sighting]) -> str:
+    """Return a guessed argument that can have the field's value in at least half the records of its step."""
+    records = Counter(sighting.step for sighting in sightings)
+    fits = Counter((sighting.step, one) for sighting in sightings for one in sorted(sighting.arguments))
+    is_common = len(sightings) >= _MIN_RECORDS and not isinstance(sightings[0].value, str)
+    if not _count_changes(sightings) and (is_common or not all(one.arguments for one in sightings)):
+        return ""  # a constant, such as the id of the process
+    return next((one for (step, one), count in fits.most_common() if 2 * count >= records[step]), "")
+
+
+def _find_part(sightings: Sequence[_Sighting]) -> str:
+    """Return a variable, choice or message field that changes together with the field."""
+    for part in dict.fromkeys(part for sighting in sightings for part in sighting.parts):
+        relevant = [sighting for sighting in sightings if part in sighting.parts]
+        agreeing = [sighting for sighting in relevant if sighting.parts[part]]
+        early = list(takewhile(lambda sighting: sighting.parts[part], relevant))  # noqa: B023 - used at once
+        mostly_agrees = len(agreeing) >= max(_MIN_AGREEMENT * len(relevant), _MIN_RECORDS)
+        if mostly_agrees and _count_changes(agreeing) >= _MIN_CHANGES:
+            return part
+        if _count_changes(early) >= _MIN_EARLY_CHANGES:
+            return part
+    return ""

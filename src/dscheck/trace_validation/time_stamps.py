@@ -1,0 +1,128 @@
+"""The time stamps of records: finding their field, and reading it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from decimal import Decimal
+from itertools import chain, pairwise
+from typing import Any, Final
+
+from dscheck.histories.formats.columns.cells import parse_time
+
+Time = int | float | Decimal
+
+SAMPLE_SIZE: Final = 200
+"""The number of records of each log from which the field is found."""
+_TIME_WORDS: Final = frozenset({"ts", "t", "at", "time", "timestamp", "date", "datetime", "when", "tick"})
+_SEQUENCE_WORDS: Final = frozenset({"seq", "seqno", "sequence", "lamport", "clock", "order"})
+_WORD: Final = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
+_DATE: Final = re.compile(
+    r"(?:(\d{4})[-/](\d\d)[-/](\d\d)[T ])?(\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[-+]\d\d:?\d\d)?)"
+)
+_DATE_PREFIX: Final = 48
+"""A date in a text must begin and end within this many characters."""
+_MIN_UNIX_TIME: Final = 10**9
+_MAX_DEPTH: Final = 3
+_MAX_DESCENTS: Final = 0.1
+"""The share of lines that a logger with several threads may write too late."""
+
+
+def get_path(record: Any, path: str) -> Any:
+    """Return a field of a record, or a nested one such as `meta.ts`; None if there is none."""
+    if type(record) is not dict and not isinstance(record, Mapping):
+        return None
+    if path in record:
+        return record[path]
+    outer, _, inner = path.partition(".")
+    return get_path(record[outer], inner) if inner and outer in record else None
+
+
+def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
+    """Yield the paths of a record's fields that are no objects themselves."""
+    for name, value in record.items() if isinstance(record, Mapping) and depth else ():
+        if isinstance(value, Mapping):
+            yield from (f"{name}.{path}" for path in iter_paths(value, depth - 1))
+        else:
+            yield str(name)
+
+
+def read_time(value: Any) -> Time | None:
+    """Return the time in a number, a date, or a text that begins with a date; None if there is none."""
+    if type(value) in (int, float):
+        return value if value == value else None
+    with suppress(ValueError, ArithmeticError):
+        return parse_time(value, None)
+    if isinstance(value, str) and (match := _DATE.search(value, 0, _DATE_PREFIX)):
+        year, month, day, clock = match.groups()
+        date = f"{year}-{month}-{day}" if year else "1970-01-01"
+        with suppress(ValueError):
+            return parse_time(f"{date}T{clock.replace(',', '.')}", None)
+    return None
+
+
+def _list_words(path: str) -> set[str]:
+    return {word.lower() for word in _WORD.findall(path.rpartition(".")[2])}
+
+
+def is_time_stamp(path: str, value: Any) -> bool:
+    """Return whether a field looks like a time stamp, by its name or because it is a date or a Unix time."""
+    time = read_time(value)
+    return time is not None and (time >= _MIN_UNIX_TIME or not _TIME_WORDS.isdisjoint(_list_words(path)))
+
+
+def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str]) -> str:
+    """Return a field that orders the records of several logs, from the first records of each; or "".
+
+    It rises in every log, and is a time stamp, or a sequence number that no two records share.
+    """
+    samples = [records for records in samples if records]
+    if len(samples) < 2:
+        return ""
+    for path in dict.fromkeys(chain.from_iterable(map(iter_paths, samples[0]))):
+        if path.rpartition(".")[2] in excluded:
+            continue
+        values = [[get_path(record, path) for record in records] for records in samples]
+        times = [[time for time in map(read_time, one) if time is not None] for one in values]
+        joined = list(chain.from_iterable(times))
+        if sum(map(bool, times)) < 2 or len(set(joined)) < 2 or not all(map(_rises, times)):
+            continue
+        is_sequence = not _SEQUENCE_WORDS.isdisjoint(_list_words(path)) and len(set(joined)) == len(joined)
+        if is_sequence or any(is_time_stamp(path, value) for value in values[0]):
+            return path
+    return ""
+
+
+@dataclass(slots=True)
+class Descents:
+    """Counts the lines of a log whose time stamp is earlier than that of the line before."""
+
+    field: str
+    last: Any
+    count: int = 0
+    first_line: int = 0
+
+    @classmethod
+    def find(cls, record: Any, excluded: Collection[str]) -> Descents | None:
+        """Start with a log's first record; return None if it has no time stamp."""
+        for path in iter_paths(record):
+            if path.rpartition(".")[2] not in excluded and is_time_stamp(
+                path, value := get_path(record, path)
+            ):
+                return cls(path, value)
+        return None
+
+    def note(self, record: Any, line: int) -> None:
+        if type(value := get_path(record, self.field)) is not type(self.last):
+            return
+        if value < self.last:  # texts are parsed only then
+            time, earlier = read_time(value), read_time(self.last)
+            if time is not None and earlier is not None and time < earlier:
+                self.count, self.first_line = self.count + 1, self.first_line or line
+        self.last = value
+
+
+def _rises(times: Sequence[Time]) -> bool:
+    return sum(later < earlier for earlier, later in pairwise(times)) <= _MAX_DESCENTS * len(times)
