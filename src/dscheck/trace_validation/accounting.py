@@ -121,7 +121,7 @@ def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
         count = plural(len(goal.unshown), "message")
         yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
     for name, where in attempt.interpreter.omitted_entries.items():
-        yield f"at {where}, the table {name} lacks an entry that has changed in the model; it was not compared"
+        yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
     if request.order is Order.SKEWED_TIME and count_by_kind(goal.state.liberties)["reordered_events"]:
         yield (
             f"by the field {request.time_field}, a message is received before it is sent; "
