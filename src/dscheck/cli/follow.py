@@ -29,6 +29,7 @@ from dscheck.cli.text_options import text_options
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
 from dscheck.trace_validation.follow import follow as follow_model
+from dscheck.trace_validation.logs import FORMATS
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
 from dscheck.trace_validation.result import Validation
 
@@ -76,6 +77,7 @@ _LOG_OPTIONS = (
         metavar="LINE",
         help="Stop after this line of the log, and show the states that the model may be in.",
     ),
+    _log("--format", type=click.Choice(FORMATS), help="Format of the logs.  [default: detected]"),
     text_options("Logs"),
 )
 

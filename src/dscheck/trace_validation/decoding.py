@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
@@ -11,13 +11,14 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection
-from dscheck.checker.notation.values import format_value
+from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.traces.from_engine import describe_event, describe_message, encode_messages
 from dscheck.checker.traces.itf_values import (
     EncodedValues,
+    Entry,
     encode_fields,
     encode_value,
-    encode_variables,
+    make_entry,
     name_arguments,
 )
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
@@ -30,15 +31,49 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.search import Snapshot
 
 
+class _Renderer:
+    """Formats and encodes variables. Each item of a list or set is rendered once for all states."""
+
+    def __init__(self) -> None:
+        self._results: defaultdict[Callable[[Any], Any], dict[int, Any]] = defaultdict(dict)
+        """By function and id of the item. The states keep the items alive."""
+
+    def format(self, cell: Cell, value: Any) -> str:
+        value = decode(cell, value)
+        if isinstance(cell, Collection) and cell.universe is not None:
+            return f"{{{', '.join(format_value(one) for one in cell.universe if one in value)}}}"
+        if type(value) is frozenset:
+            return f"{{{', '.join(self._map(format_value, self._sort(value)))}}}"
+        if type(value) is list:
+            return f"[{', '.join(self._map(format_value, value))}]"
+        return format_value(value)
+
+    def encode(self, variables: Iterable[tuple[Cell, Any]]) -> dict[str, Entry]:
+        return {str(cell): make_entry(cell, self._encode(decode(cell, value))) for cell, value in variables}
+
+    def _encode(self, value: Any) -> Any:
+        if type(value) is frozenset:
+            return {"#set": self._map(encode_value, self._sort(value))}
+        return self._map(encode_value, value) if type(value) is list else encode_value(value)
+
+    def _sort(self, members: frozenset[Any]) -> list[Any]:
+        if {*map(type, members)} in ({int}, {str}):
+            return sorted(members)
+        items = list(members)
+        keys = self._map(order, items)
+        return [items[index] for index in sorted(range(len(items)), key=keys.__getitem__)]
+
+    def _map(self, function: Callable[[Any], Any], items: list[Any]) -> list[Any]:
+        results = self._results[function]
+        return [
+            results[name] if (name := id(item)) in results else results.setdefault(name, function(item))
+            for item in items
+        ]
+
+
 def format_variables(variables: Cells) -> dict[str, str]:
-    return {str(cell): _format(cell, value) for cell, value in variables.items()}
-
-
-def _format(cell: Cell, value: Any) -> str:
-    if isinstance(cell, Collection) and cell.universe is not None:
-        members = decode(cell, value)
-        return f"{{{', '.join(format_value(one) for one in cell.universe if one in members)}}}"
-    return format_value(decode(cell, value))
+    renderer = _Renderer()
+    return {str(cell): renderer.format(cell, value) for cell, value in variables.items()}
 
 
 def get_label(move: Move) -> str:
@@ -51,12 +86,12 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
     The trace starts with only those messages in flight that it receives, unless it is the whole run.
     """
     links = list(islice(snapshot.state.path or (), length))
-    variables, steps = dict(snapshot.variables), []
+    variables, steps, renderer = dict(snapshot.variables), [], _Renderer()
     for link in links:
-        steps.append(_build_step(link.move, variables))
+        steps.append(_build_step(link.move, variables, renderer))
         variables.update((cell, value) for cell, value in link.move.old.items() if cell in variables)
     steps.reverse()
-    start = format_variables(variables)
+    start = {str(cell): renderer.format(cell, value) for cell, value in variables.items()}
     is_whole = not links or (links[-1].parent is None and links[-1].earlier_writes is None)
     in_flight = Counter(_list_initial_messages(model, start) if is_whole else ())
     trace = Trace(
@@ -66,7 +101,7 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
         nodes=tuple(node.name for node in model.layout.nodes),
         in_flight=tuple((in_flight | _find_unsent(steps)).elements()),
         encoded=EncodedValues(
-            encode_variables((cell, decode(cell, value)) for cell, value in variables.items()),
+            renderer.encode(variables.items()),
             encode_messages(message for initial in model.layout.starts for message in initial.sent),
         ),
     )
@@ -76,14 +111,14 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
     return trace, tuple(lines)
 
 
-def _build_step(move: Move, after: Cells) -> Step:
+def _build_step(move: Move, after: Cells, renderer: _Renderer) -> Step:
     changes = [
-        Change(str(cell), _format(cell, move.old[cell]), _format(cell, after[cell]))
+        Change(str(cell), renderer.format(cell, move.old[cell]), renderer.format(cell, after[cell]))
         for cell in after
         if cell in move.changed
     ]
     changed = tuple(change for change in changes if change.before != change.after)
-    variables = encode_variables((cell, decode(cell, after[cell])) for cell in after if cell in move.changed)
+    variables = renderer.encode((cell, after[cell]) for cell in after if cell in move.changed)
     if (step := move.step) is None:
         owner = next((cell.owner.name for cell in move.old if isinstance(cell.owner, Node)), "")
         return Step(

@@ -9,6 +9,7 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.variables import TableVariable, variables_of
+from dscheck.trace_validation.line_records import LineRecord
 from dscheck.trace_validation.matching import abridge, describe
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.steps import describe_unknown_step, get_step_name
@@ -82,7 +83,7 @@ class DefaultMapping:
         rest, self.ignored = dict(record), {}
         if isinstance(rest.get("params"), dict) and not any(key in rest for key in _ACTION_KEYS):
             return Start(**rest["params"])
-        action = self._pop_action(rest)
+        action = self._pop_action(rest) or self._find_action_in_prefix(record)
         name = None if action is None else get_step_name(action)
         parameters = self._steps.list_parameters(name) if name else []
         named = {parameter: rest.pop(parameter) for parameter in parameters if parameter in rest}
@@ -135,6 +136,12 @@ class DefaultMapping:
         if rest.get("action") is not None:
             raise LogError(f"the action is {describe(rest['action'])}, which is not a name. {_ADVICE}")
         return None
+
+    def _find_action_in_prefix(self, record: Mapping[str, Any]) -> str | None:
+        """Return the word before a JSON object if it is a step, as in `INFO enter {"client": "c1"}`."""
+        words = record.extras.get("prefix", "").split() if type(record) is LineRecord else ()
+        name = words[-1].rstrip(":") if words else None
+        return name if name in self._steps.names else None
 
     def _pop_parts(self, rest: dict[str, Any]) -> Iterator[tuple[str, Any]]:
         for part, (keys, types) in _PARTS.items():

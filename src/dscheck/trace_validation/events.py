@@ -7,6 +7,7 @@ import sys
 import traceback
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from inspect import signature
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
@@ -20,9 +21,11 @@ from dscheck.common.mappings import get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.user_frames import last_user_frame
 from dscheck.trace_validation.default_mapping import DefaultMapping
+from dscheck.trace_validation.itf_states import ItfMapping, ItfState
 from dscheck.trace_validation.matching import describe, describe_record
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.saved_trace import TraceRecord, read_trace_record
+from dscheck.trace_validation.shiviz import ShiVizRecord
 from dscheck.trace_validation.state import Location
 from dscheck.trace_validation.steps import get_step_name
 from dscheck.trace_validation.time_stamps import Descents, Time, get_path, read_time
@@ -75,6 +78,17 @@ def find_mapping(model: type[Model]) -> Callable[..., Any] | None:
     return None
 
 
+def bind_mapping(mapping: Callable[..., Any], model: Model) -> Callable[[Any], Any]:
+    """Return a mapping as a function of the record alone, with new notes."""
+    count = sum(one.default is one.empty for one in signature(mapping).parameters.values())
+    if count not in (1, 2, 3):
+        raise LogError("a mapping takes the model, a record, and optionally a dict for its notes")
+    if count == 3:
+        notes: dict[Any, Any] = {}
+        return lambda record: mapping(model, record, notes)
+    return mapping if count == 1 else partial(mapping, model)
+
+
 def locate_error(error: BaseException, log: str, where: Location) -> LogError:
     """Return an error of the mapping or the model with its place in the log, and in the user's code."""
     raise_if_out_of_memory(error)
@@ -97,7 +111,8 @@ class EventReader:
         self._request, mapping = request, request.mapping
         self._interpreter, self._model = interpreter, interpreter.context.model
         self.default = DefaultMapping(interpreter, list(filter(None, (request.time_field, request.each))))
-        self._map = self._map_by_default if mapping is None else self._bind(mapping)
+        self._map = self._map_by_default if mapping is None else bind_mapping(mapping, self._model)
+        self._map_itf = ItfMapping(interpreter, self.default)
         self.event_count = self.passed_over = 0
         self.steps_named: Counter[str] = Counter()
         """How many readings name each step. A receipt without a handler's name counts as `receive`."""
@@ -107,19 +122,6 @@ class EventReader:
         """If there are several logs: those in which each node takes steps."""
         self.descents: Descents | None = None
         """If there is one log, in the order of its lines: where its time stamps go back."""
-
-    def _bind(self, mapping: Callable[..., Any]) -> Callable[[Any], Any]:
-        model, notes = self._model, dict[Any, Any]()
-        count = sum(one.default is one.empty for one in signature(mapping).parameters.values())
-        if count not in (1, 2, 3):
-            raise LogError("a mapping takes the model, a record, and optionally a dict for its notes")
-        if count == 1:
-            return mapping
-        return (
-            (lambda record: mapping(model, record))
-            if count == 2
-            else lambda record: mapping(model, record, notes)
-        )
 
     def _map_by_default(self, record: Any) -> Reading | Start:
         return self.default(record)
@@ -193,6 +195,8 @@ class EventReader:
             if revision := find_needed_revision(type(self._model), record.revision):
                 raise Restart({}, where, revision)
             result = read_trace_record(self._model, self._interpreter.variables, record)
+        elif type(record) is ItfState and (record.is_own or self._request.mapping is None):
+            result = self._map_itf(record)
         else:
             result = self._map(record)
         if isinstance(result, Start):
@@ -210,6 +214,8 @@ class EventReader:
             readings = list(result) if is_many else [result]
         for reading in readings:
             self._note(reading)
+        if type(record) is ShiVizRecord:
+            return record.add_clock(readings, is_split=bool(self._request.each))
         return readings
 
     def _note(self, reading: Any) -> None:

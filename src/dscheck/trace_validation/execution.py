@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from dscheck.checker.notation import actions
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
+from dscheck.checker.notation.sequences import Items, MethodCall
 from dscheck.checker.notation.values import check_value, key, order
 from dscheck.checker.rules.monitors.properties import (
     MonitoredProperty,
@@ -19,6 +20,7 @@ from dscheck.checker.rules.monitors.properties import (
     monitored_properties,
 )
 from dscheck.checker.rules.step_run import detach
+from dscheck.trace_validation.large_values import CHUNK_SIZE, LongItems, toggle_member
 from dscheck.trace_validation.matching import ATOMS, matches
 from dscheck.trace_validation.network import Network
 from dscheck.trace_validation.state import Base, Cell, Cells
@@ -125,13 +127,17 @@ class Execution(Run):
         else:
             members = self.get(place.within)
             if (place in members) != value:
-                self.set(place.within, members ^ {place})
+                self.set(place.within, toggle_member(members, place))
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
-        return function(self.read(place))
+        value = self.read(place)
+        return value.evaluate(_get_call(function)) if type(value) is LongItems else function(value)
 
     def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
-        self.set(place, function(self.read(place)))
+        value = self.read(place)
+        value = value.apply(_get_call(function)) if type(value) is LongItems else function(value)
+        is_long = type(value) is Items and len(value.items) > CHUNK_SIZE
+        self.set(place, LongItems.split(value.items) if is_long else value)
 
     def contains(self, collection: Collection, element: Hashable) -> bool:
         return self._context.model.layout.member_place(collection, element) in self.read(collection)
@@ -229,6 +235,12 @@ class Inspection(ReadOnly, Execution):
             return detach(function())
 
 
+def _get_call(function: Any) -> MethodCall:
+    """Return the call of a list's method to which a view or an update belongs."""
+    call: MethodCall = function.__self__
+    return call
+
+
 def _list_allowed(options: Sequence[Any], logged: Any) -> Sequence[int]:
     """Return the indexes of the options that match a logged value."""
     if logged is ...:
@@ -239,8 +251,11 @@ def _list_allowed(options: Sequence[Any], logged: Any) -> Sequence[int]:
 
 
 def _check_new_parts(value: Any, old: Any, place: Place) -> None:
-    """Check that a value is immutable, skipping the parts of a tuple that the old value had as well."""
+    """Check that a value is immutable, skipping the parts of a tuple or set that the old one had."""
     if value is old or type(value) in ATOMS:
+        return
+    if type(value) is type(old) is frozenset:
+        check_value(value - old, place)
         return
     if type(value) is not tuple or type(old) is not tuple:
         check_value(value, place)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.counters import Counter
@@ -13,6 +14,7 @@ from dscheck.checker.notation.variables import SetVariable, TableVariable, Varia
 from dscheck.checker.rules.step_run import detach
 from dscheck.common.spelling import suggest
 from dscheck.trace_validation.execution import Context, Execution, Inspection
+from dscheck.trace_validation.large_values import LongItems
 from dscheck.trace_validation.matching import MISSING, abridge, get_item, get_length, matches, quote
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.state import Cell, Cells, decode
@@ -34,6 +36,13 @@ class Accessor(NamedTuple):
     cells: tuple[Cell, ...]
     """The cells of the variable; empty for a Python property."""
     read: Callable[[Cells], Any]
+    read_stored: Callable[[Cells], Any] | None = None
+    """For a whole list or set: returns the cell's value, without the copy that decoding makes."""
+
+
+def _read_item(whole: Accessor, logged: str, delta: Cells) -> Any:
+    stored = whole.read_stored and whole.read_stored(delta)
+    return get_item(stored if type(stored) is LongItems else whole.read(delta), logged)
 
 
 class Variables:
@@ -89,7 +98,8 @@ class Variables:
     def _parse(self, node: Node | None, path: str) -> Accessor:
         if path.startswith("len(") and path.endswith(")") and not path.startswith("len(len("):
             inner = self._parse(node, path[4:-1])
-            return inner._replace(text=f"len({inner.text})", read=lambda delta: get_length(inner.read(delta)))
+            read = inner.read_stored or inner.read
+            return inner._replace(text=f"len({inner.text})", read=lambda delta: get_length(read(delta)))
         match = _PATH.fullmatch(path)
         if match is None:
             raise LogError(f"{quote(path)} is not a variable; write term, s1.term, match[s2] or len(log)")
@@ -141,7 +151,7 @@ class Variables:
     def _access_item(self, whole: Accessor, logged: str) -> Accessor:
         text, owner, name = f"{whole.text}[{abridge(logged)}]", whole.owner, whole.name
         if not isinstance(getattr(type(owner), name, None), TableVariable):
-            return whole._replace(text=text, read=lambda delta: get_item(whole.read(delta), logged))
+            return whole._replace(text=text, read=partial(_read_item, whole, logged), read_stored=None)
         for table_key, cell in zip(self._layout.keys(owner, name), whole.cells, strict=True):
             if matches(table_key, logged):
                 return self._access_cell(text, owner, name, cell)
@@ -155,7 +165,13 @@ class Variables:
         shared = self._context.base.cells
         if type(getattr(type(owner), name, None)) is Variable:
             return Accessor(text, owner, name, (cell,), lambda delta: delta.get(cell, shared[cell]))
-        return Accessor(text, owner, name, (cell,), lambda delta: decode(cell, delta.get(cell, shared[cell])))
+
+        def read_stored(delta: Cells) -> Any:
+            return delta.get(cell, shared[cell])
+
+        return Accessor(
+            text, owner, name, (cell,), lambda delta: decode(cell, read_stored(delta)), read_stored
+        )
 
     def _read_in_flight(self, delta: Cells) -> frozenset[Any]:
         return frozenset(self._context.network.list_in_flight(Execution(self._context, delta)))

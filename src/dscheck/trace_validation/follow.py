@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -23,10 +24,12 @@ from dscheck.histories.normalize.folders import extract_archives, list_files
 from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.size_limits import size_limits
 from dscheck.histories.sources.records import ReadOptions
-from dscheck.trace_validation.events import find_mapping
+from dscheck.trace_validation.derived_sets import memoize_derived_sets
+from dscheck.trace_validation.events import bind_mapping, find_mapping
 from dscheck.trace_validation.follower import follow_logs
 from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS
-from dscheck.trace_validation.logs import Log, Source, explain_deep_records
+from dscheck.trace_validation.line_records import reads_text
+from dscheck.trace_validation.logs import FORMATS, Log, Source, explain_deep_records
 from dscheck.trace_validation.matching import abridge, quote
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, Request
 from dscheck.trace_validation.runs import follow_runs
@@ -54,6 +57,7 @@ def follow(
     until: int | None = None,
     depth: int | None = None,
     keep_run: bool = False,
+    format: str | None = None,
     encoding: str | None = None,
     ignore_lines: str | None = None,
     truncated: bool = False,
@@ -85,6 +89,7 @@ def follow(
         until: Stop at this line of the first log, and list the possible states.
         depth: The maximum number of steps of a story's run.
         keep_run: Keep the whole run in the result's trace, instead of its last steps.
+        format: "json", "table", "logfmt", "text", "shiviz" or "itf". The default is to detect it.
         encoding: The encoding of the files. The default is to detect it.
         ignore_lines: A regular expression; the lines in which it is found are skipped.
         truncated: Whether to ignore an incomplete last line.
@@ -115,12 +120,15 @@ def follow(
         return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
     _check_arguments(mapping, max_hidden, max_steps, until, order_by, each, separate=separate)
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
-    read_options = _check_read_options(encoding, ignore_lines, truncated)
+    read_options = _check_read_options(format, encoding, ignore_lines, truncated)
+    if function is not None:
+        read_options = read_options._replace(reads_text=partial(reads_text, bind_mapping(function, model)))
     with (
         size_limits(max_line, max_size),
         _open_sources(logs) as sources,
         enforce_limits(time, memory) as budget,
         explain_deep_records(sources, read_options),
+        memoize_derived_sets(model),
     ):
         is_saved = any(Log(name, source, read_options).is_saved_trace() for name, source in sources)
         declared = MappingOptions() if is_saved else get_options(function) or MappingOptions()
@@ -199,11 +207,16 @@ def _open_sources(logs: Sequence[LogSource]) -> Iterator[list[tuple[str, Path | 
         yield sources
 
 
-def _check_read_options(encoding: str | None, ignore_lines: str | None, truncated: bool) -> ReadOptions:
+def _check_read_options(
+    format: str | None, encoding: str | None, ignore_lines: str | None, truncated: bool
+) -> ReadOptions:
+    if format not in (None, *FORMATS):
+        raise DscheckError(f"{quote(format)} is not a format of logs; choose one of {', '.join(FORMATS)}")
     if encoding is not None:
         check_encoding(encoding)
     try:
-        return ReadOptions(encoding, None if ignore_lines is None else re.compile(ignore_lines), truncated)
+        pattern = None if ignore_lines is None else re.compile(ignore_lines)
+        return ReadOptions(encoding, pattern, truncated, format=format)
     except (re.error, RecursionError, OverflowError) as error:
         problem = f"{quote(ignore_lines)} is not a regular expression ({abridge(error)})"
         raise DscheckError(f"{problem}; correct {format_option('ignore_lines')}") from None

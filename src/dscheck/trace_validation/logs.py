@@ -2,40 +2,117 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.sources.rows import Header
 from dscheck.histories.sources.table_records import Record
+from dscheck.trace_validation.itf_states import is_itf, is_own_itf, list_itf_states
+from dscheck.trace_validation.line_records import LineRecord
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.saved_trace import SAVED_RESULT, TraceRecord, list_saved_records
+from dscheck.trace_validation.shiviz import is_shiviz, list_shiviz_records
 
+FORMATS: Final = ("json", "table", "logfmt", "text", "shiviz", "itf")
 _MAX_DEPTH: Final = 100
+_MAX_BANNER_LINES: Final = 100_000
+_SHIVIZ_SAMPLE_LINES: Final = 40
 
 
 class Log(RecordReader):
     """One pass over a log."""
 
+    _keeps_plain_lines: bool | None = None
+    """Whether the mapping gets the lines of text among JSON lines. It is decided at the first one."""
+
     def is_saved_trace(self) -> bool:
-        """Return whether it is a result of `explore`."""
+        """Return whether dscheck wrote it, as a result of `explore` or in ITF."""
         if not isinstance(self._source, Path):
             return any(type(record) is TraceRecord for record in self._source[:1])
         with self._open(self._source) as (head, _):
-            return bool(SAVED_RESULT.match(head))
+            return bool(SAVED_RESULT.match(head)) or (self._is_itf(head) and is_own_itf(head))
+
+    def _is_itf(self, head: bytes) -> bool:
+        """Return whether to read ITF. A mapping with a path of records gets the JSON as it is."""
+        if self._options.format is not None:
+            return self._options.format == "itf"
+        return self._options.records is None and is_itf(head)
 
     def _parse(self, head: bytes) -> Iterator[Record]:
-        if not SAVED_RESULT.match(head):
-            return super()._parse(head)
-        records = list(list_saved_records(self._parse_document("".join(self._lines)), self.name))
+        chosen = self._options.format
+        if chosen in ("text", "logfmt"):
+            return self._parse_text(self._lines, chosen)
+        if self._is_itf(head):
+            return self._number_steps(list_itf_states(self._parse_document("".join(self._lines))))
+        if SAVED_RESULT.match(head):
+            return self._number_steps(
+                list_saved_records(self._parse_document("".join(self._lines)), self.name)
+            )
+        start = head.decode(errors="replace").split("\n", _SHIVIZ_SAMPLE_LINES)[:_SHIVIZ_SAMPLE_LINES]
+        if chosen == "shiviz" or (chosen is None and is_shiviz(start)):
+            return list_shiviz_records("".join(self._lines), self._report)
+        return super()._parse(head)
+
+    def _number_steps(self, steps: Iterator[Record]) -> Iterator[Record]:
+        """Count the steps of a trace as the lines of the log."""
+        records = list(steps)
         self._line_count = records[-1][0] if records else 0
         return iter(records)
+
+    def _has_table_suffix(self) -> bool:
+        chosen = self._options.format
+        return super()._has_table_suffix() if chosen is None else chosen == "table"
 
     def _find_header(self, start: Sequence[str]) -> Header | None:
         """Go by the suffix alone: mappings for `follow` get the lines of other tables as text."""
         return super()._find_header(start) if self._has_table_suffix() else None
+
+    def _parse_other_lines(self, lines: Iterator[str], guess: str) -> Iterator[Record]:
+        """Look for JSON after a long banner, unless the mapping has a use for the banner's text."""
+        if self._options.format == "json":
+            return self._parse_json_lines(enumerate(lines, 1))
+        banner: list[str] = []
+        for line in islice(lines, _MAX_BANNER_LINES) if guess == "text" else ():
+            banner.append(line)
+            if not line.isspace() and self._wants_plain_lines(line):
+                break
+            if "{" in line and parse_json_object(line.encode()):
+                return self._parse_json_lines(enumerate(chain(banner, lines), 1))
+        return super()._parse_other_lines(chain(banner, lines), guess)
+
+    def _find_object(self, line: str, number: int, previous: Any) -> int | None:
+        if line.rstrip().endswith(" {}") and line.count("{") == 1 and '":' not in line:
+            return line.index("{")
+        return super()._find_object(line, number, previous)
+
+    def _add_prefix(self, record: dict[str, Any], prefix: str, line: str) -> dict[str, Any]:
+        return LineRecord(record, prefix=prefix, text=line.strip())
+
+    def _parse_json_lines(self, lines: Iterable[tuple[int, str]]) -> Iterator[Record]:
+        """A mapping of objects that have a field `text` of their own does not mean lines by it."""
+        start: list[tuple[int, str]] = []
+        for number, line in islice(lines := iter(lines), _MAX_BANNER_LINES):
+            start.append((number, line))
+            if "{" in line and (first := parse_json_object(line.encode())):
+                self._keeps_plain_lines = False if "text" in first else self._keeps_plain_lines
+                break
+        return super()._parse_json_lines(chain(start, lines))
+
+    def _read_plain_line(self, line: str) -> dict[str, Any] | None:
+        if self._wants_plain_lines(line):
+            return LineRecord({"text": line.strip()}, prefix=line.strip())
+        return super()._read_plain_line(line)
+
+    def _wants_plain_lines(self, line: str) -> bool:
+        if self._keeps_plain_lines is None:
+            reads_text = self._options.reads_text
+            self._keeps_plain_lines = reads_text is not None and reads_text(line.strip())
+        return self._keeps_plain_lines
 
 
 class Excerpt(NamedTuple):

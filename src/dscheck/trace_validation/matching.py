@@ -13,6 +13,7 @@ from typing import Any, Final
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, key
 from dscheck.common.formatting import shorten
+from dscheck.trace_validation.large_values import LongItems
 from dscheck.trace_validation.readings import LogError
 
 ATOMS: Final = frozenset((type(None), bool, int, str))
@@ -146,7 +147,7 @@ def get_item(container: Any, logged: Any) -> Any:
     """Return the entry of a table or the item of a sequence, by a key as a log writes it."""
     if isinstance(container, dict):
         return next((value for name, value in container.items() if matches(name, logged)), MISSING)
-    if not (isinstance(container, list | tuple) and re.fullmatch(r"-?\d{1,18}", logged)):
+    if not (isinstance(container, list | tuple | LongItems) and re.fullmatch(r"-?\d{1,18}", logged)):
         raise LogError(
             f"{describe(container)} has no item [{abridge(logged)}]; only tables, lists and tuples have items"
         )
@@ -172,7 +173,7 @@ def quote(value: object) -> str:
 
 def describe(value: Any) -> str:
     """Format a value of a model or a log for a message."""
-    if callable(value) and not isinstance(value, type):
+    if callable(value) and not isinstance(value, type | str):
         return "a value that passes the mapping's test"
     if isinstance(value, Mapping) and "type" in value:
         fields = ", ".join(f"{name}={describe(part)}" for name, part in value.items() if name != "type")

@@ -112,7 +112,7 @@ def decode(cell: Cell, value: Any) -> Any:
     """Return the value of a variable's cell as a plain value, a frozenset or a list."""
     if isinstance(cell, Collection):
         return frozenset(place.key for place in value)
-    return list(value.items) if type(value) is Items else value
+    return list(value.items) if isinstance(value, Items) else value
 
 
 @dataclass

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, MutableSequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache, cached_property
+from functools import cached_property, lru_cache
 from itertools import islice
 from typing import Any, ClassVar, NamedTuple, Self, cast
 
@@ -259,14 +259,14 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
         require_run(self._place).operate(self._place, call.identity, call.apply)
         return result
 
-    def _make_call(self, name: str, arguments: Iterable[Any]) -> _MethodCall:
+    def _make_call(self, name: str, arguments: Iterable[Any]) -> MethodCall:
         if all(type(argument) is int for argument in arguments):
             return _cached_call(self.builtin_class, name, *arguments)  # type: ignore[arg-type]
         frozen = tuple(map(_freeze_argument, arguments))
         for argument in frozen:
-            if type(argument) is not Items:  # Items are already checked
+            if not isinstance(argument, Items):  # Items are already checked
                 values.check_value(argument, self._place)
-        return _MethodCall(self.builtin_class, name, frozen)
+        return MethodCall(self.builtin_class, name, frozen)
 
 
 class TrackedList(TrackedSequence):
@@ -315,34 +315,38 @@ class TrackedDeque(TrackedSequence):
         return result
 
 
-class _MethodCall:
+class MethodCall:
     """A call of a built-in list method, as a function of the list's content."""
 
     def __init__(self, builtin_class: type[Any], name: str, arguments: tuple[Hashable, ...]) -> None:
-        self._builtin_class, self._name = builtin_class, name
-        self._arguments = [_thaw(argument, builtin_class) for argument in arguments]
+        self.builtin_class, self.name = builtin_class, name
+        self.arguments = [_thaw(argument, builtin_class) for argument in arguments]
         self.identity = (name, *map(values.key, arguments))
 
     def evaluate(self, items: Items) -> Hashable:
         """Return the call's result or exception, as a value."""
         try:
-            result = getattr(self._builtin_class(items), self._name)(*self._arguments)
-            return Items(tuple(result)) if type(result) is self._builtin_class else result
+            result = getattr(self.builtin_class(items), self.name)(*self.arguments)
+            return Items(tuple(result)) if type(result) is self.builtin_class else result
         except Exception as error:
             return _Raised(type(error), tuple(map(str, error.args)))
 
     def apply(self, items: Items) -> Items:
         """Return the content after the call. Exceptions are ignored: `evaluate` has reported them."""
-        container = self._builtin_class(items)
-        with suppress(Exception):
-            getattr(container, self._name)(*self._arguments)
+        container = self.builtin_class(items)
+        self.perform(container)
         return items.with_items(container)
 
+    def perform(self, container: Any) -> None:
+        """Change a built-in list or deque, ignoring exceptions."""
+        with suppress(Exception):
+            getattr(container, self.name)(*self.arguments)
 
-@cache
-def _cached_call(builtin_class: type[Any], name: str, *positions: int) -> _MethodCall:
+
+@lru_cache(maxsize=4096)
+def _cached_call(builtin_class: type[Any], name: str, *positions: int) -> MethodCall:
     """Return a cached call; calls with only int arguments are the most frequent."""
-    return _MethodCall(builtin_class, name, positions)
+    return MethodCall(builtin_class, name, positions)
 
 
 def freeze_items(container: Any, context: object, stored_in: Place | None = None) -> Items:
@@ -368,6 +372,6 @@ def _thaw(value: Any, builtin_class: type[Any]) -> Any:
     """Convert a value to the form that built-in methods take and return."""
     if type(value) is _Slice:
         return slice(*value)
-    if type(value) is Items:
+    if isinstance(value, Items):
         return builtin_class(value)
     return value.value if isinstance(value, Counter) else value

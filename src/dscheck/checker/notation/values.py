@@ -125,6 +125,8 @@ def format_value(value: object) -> str:
 
 def _format(value: Any) -> str:
     cls: Any = type(value)
+    if cls in _ATOMS:
+        return _safe_repr(value)
     if isinstance(value, frozenset) or cls is set:
         return f"{{{', '.join(map(_format, in_order(value)))}}}"
     if cls is list:

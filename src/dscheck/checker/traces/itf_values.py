@@ -45,15 +45,12 @@ class EncodedValues:
 
 
 def encode_variables(variables: Iterable[tuple[Place | Collection, Any]]) -> dict[str, Entry]:
-    return {
-        str(cell): Entry(
-            cell.owner.name if isinstance(cell.owner, Node) else None,
-            cell.name,
-            None if cell.key is None else encode_value(cell.key),
-            encode_value(value),
-        )
-        for cell, value in variables
-    }
+    return {str(cell): make_entry(cell, encode_value(value)) for cell, value in variables}
+
+
+def make_entry(cell: Place | Collection, encoded: Any) -> Entry:
+    node = cell.owner.name if isinstance(cell.owner, Node) else None
+    return Entry(node, cell.name, None if cell.key is None else encode_value(cell.key), encoded)
 
 
 def encode_value(value: Any) -> Any:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from io import StringIO
 from itertools import chain, islice
@@ -65,6 +65,10 @@ class ReadOptions(NamedTuple):
     for_history: bool = False
     """Whether to find more fields than `follow` does: the text before a JSON object, as "prefix"; pairs with
     other words between them; and the cells of W3C logs and of columns of fixed width."""
+    format: str | None = None
+    """For `follow`: the format, if it is not to be detected."""
+    reads_text: Callable[[str], bool] | None = None
+    """For `follow`: returns whether the user's mapping looks at this line of plain text."""
 
 
 class RecordReader:
@@ -165,10 +169,17 @@ class RecordReader:
         if any(line.lstrip().startswith(b"{") or parse_json_object(line) for line in sample):
             return self._parse_json_lines(enumerate(lines, 1))
         pairs = sum(bool(parse_logfmt(line.decode(errors="replace"))) for line in sample)
-        self.format = "logfmt" if 2 * pairs > len(sample) else "text"
-        self._report.guesses.append(Guess("lines", self.format))
+        return self._parse_other_lines(lines, "logfmt" if 2 * pairs > len(sample) else "text")
+
+    def _parse_other_lines(self, lines: Iterator[str], guess: str) -> Iterator[Record]:
+        """Return the records of a file whose first lines have no JSON."""
+        self._report.guesses.append(Guess("lines", guess))
+        return self._parse_text(lines, guess)
+
+    def _parse_text(self, lines: Iterable[str], text_format: str) -> Iterator[Record]:
+        self.format = text_format
         texts = ((number, line.strip()) for number, line in enumerate(lines, 1) if not line.isspace())
-        if self.format == "text":
+        if text_format == "text":
             return ((number, {"text": text}) for number, text in texts)
         parse_pairs = find_pairs if self._options.for_history else parse_logfmt
         return ((number, {"text": text, **parse_pairs(text)}) for number, text in texts)
@@ -191,6 +202,8 @@ class RecordReader:
                 continue
             start = 0 if line[0] == "{" else self._find_object(line, number, record)
             if start is None:
+                if not line.isspace() and (plain := self._read_plain_line(line)):
+                    yield number, plain
                 continue
             try:
                 record, end = decode(line, start)
@@ -204,9 +217,19 @@ class RecordReader:
                 problem = f"the line is not valid JSON ({getattr(error, 'msg', 'too deep or too long')})"
                 cut_off = "if the log was cut off, ignore its last line with {truncated=True}"
                 raise HistoryError(problem, line=number, fix=cut_off if is_last else SKIP_FIX) from None
-            if start and self._options.for_history and (prefix := line[:start].strip()):
-                record.setdefault("prefix", prefix)
-            yield number, record
+            prefix = line[:start].strip()
+            yield number, self._add_prefix(record, prefix, line) if prefix else record
+
+    def _add_prefix(self, record: dict[str, Any], prefix: str, line: str) -> dict[str, Any]:
+        """Return the record of a line with text before its JSON object."""
+        if self._options.for_history:
+            record.setdefault("prefix", prefix)
+        return record
+
+    def _read_plain_line(self, line: str) -> dict[str, Any] | None:
+        """Return the record of a line of text among JSON lines, or count it as left out."""
+        self._report.dropped[NO_RECORD] += 1
+        return None
 
     def _find_object(self, line: str, number: int, previous: Any) -> int | None:
         """Return the offset of the object after a line's prefix, or None if the line is harmless text."""
@@ -218,7 +241,6 @@ class RecordReader:
         if len(parse_logfmt(line).keys() & previous) > 1:
             problem = "the line has the fields of a record, but is not JSON"
             raise HistoryError(problem, line=number, fix=SKIP_FIX)
-        self._report.dropped[NO_RECORD] += not line.isspace()
         return None
 
     def _parse_document(self, text: str) -> Any:

@@ -1,0 +1,175 @@
+"""Long lists and large sets, stored in parts that successive states share.
+
+Along a log, a variable may grow without a bound. A step that changes one item then copies one part and the
+table of parts, instead of all items. Equal values with other parts may have different keys; such states are
+merely not merged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from functools import cached_property
+from itertools import chain
+from typing import Any, Final
+
+from dscheck.checker.notation.run import Place
+from dscheck.checker.notation.sequences import Items, MethodCall
+
+CHUNK_SIZE: Final = 128
+_BUCKETS: Final = 251
+"""A prime, because places are hashed by their addresses."""
+
+
+class _Chunk(Items):
+    """A part of a long list."""
+
+    @cached_property
+    def token(self) -> Hashable:
+        """Its key, in a frozenset because that stores its hash."""
+        return frozenset([self._key])
+
+
+class LongItems(Items):
+    """The content of a long list or deque. All chunks are full, except the first and the last."""
+
+    _chunks: tuple[_Chunk, ...]
+    _length: int
+
+    def __init__(self, chunks: tuple[_Chunk, ...], length: int) -> None:
+        vars(self).update(_chunks=chunks, _length=length)
+
+    @classmethod
+    def split(cls, items: tuple[Any, ...]) -> LongItems:
+        starts = range(0, len(items), CHUNK_SIZE)
+        return cls(tuple(_Chunk(items[start : start + CHUNK_SIZE]) for start in starts), len(items))
+
+    @property
+    def items(self) -> tuple[Any, ...]:  # type: ignore[override]
+        return tuple(self)
+
+    @cached_property
+    def _key(self) -> Hashable:
+        return LongItems, tuple([chunk.token for chunk in self._chunks])
+
+    def __len__(self) -> int:
+        return self._length
+
+    def __iter__(self) -> Iterator[Any]:
+        return chain.from_iterable([chunk.items for chunk in self._chunks])
+
+    def __getitem__(self, index: int) -> Any:
+        number, offset = self._locate(index)
+        return self._chunks[number].items[offset]
+
+    def _locate(self, index: int) -> tuple[int, int]:
+        """Return the chunk of a valid index, and the offset in it."""
+        index, first = index % self._length, len(self._chunks[0].items)
+        return (0, index) if index < first else divmod(index - first + CHUNK_SIZE, CHUNK_SIZE)
+
+    def _is_index(self, index: Any) -> bool:
+        return type(index) is int and -self._length <= index < self._length
+
+    def evaluate(self, call: MethodCall) -> Any:
+        """Return what `call.evaluate` does."""
+        match call.name, *call.arguments:
+            case ("__len__",):
+                return self._length
+            case "__getitem__", index if self._is_index(index):
+                return self[index]
+            case "__getitem__", slice() as part if call.builtin_class is list and _has_int_bounds(part):
+                return Items(tuple(map(self.__getitem__, range(self._length)[part])))
+            case "__setitem__", index, _ if self._is_index(index):
+                return None
+            case "__eq__" | "__ne__", other if len(other) != self._length:
+                return call.name == "__ne__"
+        end = self._find_popped_end(call)
+        return call.evaluate(self) if end is None else self[end]
+
+    def apply(self, call: MethodCall) -> Items:
+        """Return what `call.apply` does."""
+        match call.name, *call.arguments:
+            case "append", item:
+                return self._extend((item,))
+            case "extend", items:
+                return self._extend(tuple(items))
+            case "__setitem__", index, item if self._is_index(index):
+                number, offset = self._locate(index)
+                old = self._chunks[number].items
+                return self._replace(number, (*old[:offset], item, *old[offset + 1 :]))
+        end = self._find_popped_end(call)
+        if end is None or self._length <= CHUNK_SIZE:
+            container = call.builtin_class(self)
+            call.perform(container)
+            return Items(tuple(container))
+        if end == 0:
+            return self._replace(0, self._chunks[0].items[1:])
+        return self._replace(len(self._chunks) - 1, self._chunks[-1].items[:-1])
+
+    def _find_popped_end(self, call: MethodCall) -> int | None:
+        """Return 0 or -1 if the call removes the first or the last item."""
+        match call.name, *call.arguments:
+            case ("pop",):
+                return -1
+            case ("popleft",):
+                return 0
+            case "pop", (0 | -1) as index if call.builtin_class is list and type(index) is int:
+                return index
+        return None
+
+    def _replace(self, number: int, items: tuple[Any, ...]) -> LongItems:
+        chunks, new = self._chunks, (_Chunk(items),) if items else ()
+        length = self._length + len(items) - len(chunks[number].items)
+        return LongItems(chunks[:number] + new + chunks[number + 1 :], length)
+
+    def _extend(self, items: tuple[Any, ...]) -> LongItems:
+        end = LongItems.split(self._chunks[-1].items + items)
+        return LongItems(self._chunks[:-1] + end._chunks, self._length + len(items))
+
+
+def _has_int_bounds(part: slice) -> bool:
+    return part.step is None and all(type(end) is int or end is None for end in (part.start, part.stop))
+
+
+class LargeMembers:
+    """The places of a large set's members, in buckets by their hashes."""
+
+    __slots__ = ("_buckets", "_length")
+
+    def __init__(self, buckets: tuple[frozenset[Place], ...], length: int) -> None:
+        self._buckets, self._length = buckets, length
+
+    @classmethod
+    def split(cls, members: frozenset[Place]) -> LargeMembers:
+        buckets: list[list[Place]] = [[] for _ in range(_BUCKETS)]
+        for place in members:
+            buckets[hash(place) % _BUCKETS].append(place)
+        return cls(tuple(map(frozenset, buckets)), len(members))
+
+    def __len__(self) -> int:
+        return self._length
+
+    def __iter__(self) -> Iterator[Place]:
+        return chain.from_iterable(self._buckets)
+
+    def __contains__(self, place: object) -> bool:
+        return place in self._buckets[hash(place) % _BUCKETS]
+
+    def __eq__(self, other: object) -> bool:
+        return type(other) is LargeMembers and self._buckets == other._buckets
+
+    def __hash__(self) -> int:
+        return hash(self._buckets)
+
+    def toggle(self, place: Place) -> LargeMembers:
+        buckets, number = list(self._buckets), hash(place) % _BUCKETS
+        buckets[number] ^= {place}
+        return LargeMembers(tuple(buckets), self._length + (1 if place in buckets[number] else -1))
+
+
+def toggle_member(members: frozenset[Place] | LargeMembers, place: Place) -> frozenset[Place] | LargeMembers:
+    """Return the members with a place added, or removed if it is among them."""
+    if isinstance(members, LargeMembers):
+        large = members.toggle(place)
+        return large if len(large) > CHUNK_SIZE else frozenset(large)
+    members ^= {place}
+    return LargeMembers.split(members) if len(members) > CHUNK_SIZE else members

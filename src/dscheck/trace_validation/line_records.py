@@ -1,0 +1,53 @@
+"""Records that remember the text that they came from."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+
+class LineRecord(dict[str, Any]):
+    """The fields of a line, and `extras` such as its text.
+
+    An extra is found by its name, but is not listed. So it cannot be mistaken for a variable or an argument
+    by a mapping that passes on all fields.
+    """
+
+    __slots__ = ("extras",)
+
+    def __init__(self, fields: dict[str, Any], **extras: Any) -> None:
+        super().__init__(fields)
+        self.extras = extras
+
+    def __missing__(self, name: str) -> Any:
+        return self.extras[name]
+
+    def __contains__(self, name: object) -> bool:
+        return super().__contains__(name) or name in self.extras
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return super().get(name, self.extras.get(name, default))
+
+
+class _ObservedLine(dict[str, Any]):
+    """A line of text that notes whether its text is asked for."""
+
+    was_read = False
+
+    def __getitem__(self, name: str) -> Any:
+        self.was_read |= name == "text"
+        return super().__getitem__(name)
+
+    def get(self, name: str, default: Any = None) -> Any:
+        self.was_read |= name == "text"
+        return super().get(name, default)
+
+
+def reads_text(mapping: Callable[[Any], Any], line: str) -> bool:
+    """Return whether a mapping looks at the text of a line without JSON, or else is meant for JSON alone."""
+    record = _ObservedLine(text=line)
+    with suppress(Exception):  # an error after it has read the text comes again, with its place
+        for _ in mapping(record):  # it may be a generator
+            pass
+    return record.was_read
