@@ -85,6 +85,8 @@ class Interpreter:
         """Set when a receipt finds no message."""
         self.had_open_receipt = False
         """Set when a receipt leaves fields of its message open."""
+        self.defers_repeats = self.has_deferred_repeats = False
+        """Whether a receipt that fits a message in flight and old ones omits the old, and whether one has."""
         self.omitted_entries: dict[str, Location] = {}
         """The tables that the log showed without an entry that had changed, and where it first did."""
         self.where = Location("", 0)
@@ -230,6 +232,11 @@ class Interpreter:
         found = list(steps.list_deliveries(view, name, classes, pattern))
         if reading.action != name:
             found = [step for step in found if fits_label(step.label(), str(reading.action))]
+        if self.defers_repeats and len(found) > 1 and self.context.network.may_duplicate:
+            network = self.context.network
+            fresh = [step for step in found if network.count(view, network.intern(step.args[-1]))]
+            if 0 < len(fresh) < len(found):
+                self.has_deferred_repeats, found = True, fresh
         if self.touched is not None:
             self.lacked_message |= not found
             self.had_open_receipt |= any(_is_open(step.args[-1], pattern) for step in found)

@@ -107,7 +107,8 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
     )
     values = (_join_some(dict.fromkeys(details), _MAX_LISTED),) if details else ()
     named = [cell for cell in run.reads if is_variable(cell) and f".{cell.name}" in condition]
-    run.reads = run.reads or step_reads  # a condition on local variables depends on all that the step read
+    if not named:  # a call or a local variable may depend on all that the step has read
+        run.reads |= step_reads
     if unnamed := [cell for cell in run.reads if is_variable(cell) and cell not in named]:
         values += describe_reads(step, run, unnamed)
     return Mismatch(

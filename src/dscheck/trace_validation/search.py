@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.trace_validation.events import Event
@@ -65,10 +64,6 @@ class DeadEnd:
     """None if the initial states fail."""
     mismatch: Mismatch
     snapshot: Snapshot
-
-
-def _count_duplicates(state: State) -> int:
-    return sum(count for (kind, _), count in state.liberties.items() if kind is Liberty.DUPLICATED_MESSAGES)
 
 
 class Search:
@@ -144,7 +139,8 @@ class Search:
         [stream] = self._streams
         while index != self._last_event and (event := stream.get(index)):
             self.frontier_event = event
-            if not 0 < len(successors := self._apply(states, event)) <= self._width:
+            successors = self._apply_without_repeats(states, event)
+            if self._interpreter.has_deferred_repeats or not 0 < len(successors) <= self._width:
                 break
             index, states = index + 1, successors
             self._advance((index,), states)
@@ -188,6 +184,10 @@ class Search:
         enabled = self._list_enabled(heads)
         if sum(position) == self.furthest:
             self.frontier_event = enabled[0][1]
+        if self._is_linear and self._interpreter.context.network.may_duplicate:
+            successors = self._apply_without_repeats(states, enabled[0][1])
+            if self._interpreter.has_deferred_repeats:
+                yield from self._split((position[0] + 1,), successors, is_last=False)
         layer, seen, is_dead_end = states, set[int](), True
         for level in range(self._max_hidden + 1):
             if level:
@@ -297,6 +297,14 @@ class Search:
             self._note_differences(found)
         return found
 
+    def _apply_without_repeats(self, states: Iterable[State], event: Event) -> list[State]:
+        """Apply an event; if it fits a message in flight, do not try to repeat an old one."""
+        interpreter = self._interpreter
+        interpreter.defers_repeats, interpreter.has_deferred_repeats = True, False
+        successors = self._apply(states, event)
+        interpreter.defers_repeats = False
+        return successors
+
     def _take_hidden_steps(self, states: list[State], seen: set[int], where: Location) -> list[State]:
         """Return the new states after one more hidden step."""
         self.where, layer = where, []
@@ -322,19 +330,12 @@ class Search:
 
     def _split(self, position: Position, states: list[State], *, is_last: bool) -> Iterator[_Option]:
         """Yield the states that were not visited yet, a beam at a time."""
-        groups = [states]
-        if len(states) > self._width:  # those with the fewest duplicates are likely to suffice
-            groups = [
-                list(same) for _, same in groupby(sorted(states, key=_count_duplicates), _count_duplicates)
-            ]
-        beams = [
-            one[start : start + self._width] for one in groups for start in range(0, len(one), self._width)
-        ]
-        for number, beam in enumerate(beams, 1):
-            is_final = is_last and number == len(beams)
+        for start in range(0, len(states), self._width):
+            beam = states[start : start + self._width]
+            is_final = is_last and start + self._width >= len(states)
             if self._base.is_undoable or not is_final:
                 visits = {(position, self._base.fingerprint(state.delta)): state for state in beam}
-                beam[:] = [state for visit, state in visits.items() if visit not in self._visited]
+                beam = [state for visit, state in visits.items() if visit not in self._visited]
                 self._visited.update(visits)
             if beam:
                 yield _Option(position, beam, is_final)
