@@ -102,15 +102,11 @@ def test_steps_and_variables_are_encoded_from_their_values(source):
     vote = {"tag": "Vote", "value": {"term": ONE, "src": "host-1", "dst": "host-2"}}
     assert [state["mbt::actionTaken"] for state in (start, voted, received)] == ["init", "vote", "on_vote"]
     assert start["mbt::nondetPicks"] == {}
-    assert voted["mbt::nondetPicks"] == {"voter": some("host-1"), "choice1": some(ONE)}
-    assert received["mbt::nondetPicks"] == {"host": some("host-2"), "vote": some(vote)}
+    assert voted["mbt::nondetPicks"] == {"voter": "host-1", "choice1": ONE}
+    assert received["mbt::nondetPicks"] == {"host": "host-2", "vote": vote}
     assert (voted["network::in_flight"], received["network::in_flight"]) == ([vote], [])
     assert (received["model::x"], received["voters"]) == (ONE, {"#set": ["host-1"]})
     assert received["x"]["#map"][1] == ["host-2", {"#map": [["host-1", ONE], ["host-2", {"#bigint": "0"}]]}]
-
-
-def some(value):
-    return {"tag": "Some", "value": value}
 
 
 @pytest.mark.sampled(17)

@@ -86,7 +86,9 @@ class ConformCommand(ModelCommand):
 )
 @allow_vacuous("Runs")
 @strict_option("Runs")
-@_adapter("--allows", is_flag=True, help="After each step, ask PROGRAM which actions it would accept.")
+@_adapter(
+    "--allows", is_flag=True, help="After each step, ask PROGRAM which actions and messages it would accept."
+)
 @_adapter(
     "--timeout",
     type=parse_seconds,

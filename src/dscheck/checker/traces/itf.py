@@ -59,14 +59,21 @@ def render_itf(
 
 
 def _encode_picks(step: Step) -> dict[str, Any]:
-    """Return the arguments and the choices, each as an option type of Quint."""
+    """Return the arguments and the choices.
+
+    Quint wraps each in `Some`, which itf-py cannot read around an integer. quint-connect reads both forms, so
+    only a value that looks like an option itself is wrapped.
+    """
     picks = dict(step.encoded.arguments)
     for number, value in enumerate(step.encoded.chosen[: len(step.chosen)], 1):
         name = f"choice{number}"
         while name in picks:  # a parameter has that name
             name += "_"
         picks[name] = value
-    return {name: {"tag": "Some", "value": value} for name, value in picks.items()}
+    for name, value in picks.items():
+        if isinstance(value, dict) and value.get("tag") == "Some":
+            picks[name] = {"tag": "Some", "value": value}
+    return picks
 
 
 def _group_variables(entries: Iterable[Entry]) -> dict[str, Any]:

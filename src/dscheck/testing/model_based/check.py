@@ -29,7 +29,7 @@ def check_conformance(
         ProtocolError: If the adapter is invalid. The message ends with the run that showed it.
     """
     cover, comparison = (
-        Cover(walker, replace(options, has_refusals=driver.has_allows)),
+        Cover(walker, replace(options, refusals=driver.refusals)),
         Comparison(walker, driver),
     )
 

@@ -6,7 +6,7 @@ Actions come first, then paths, then transitions, so a small budget is spent on 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import chain, zip_longest
 from random import Random
@@ -41,8 +41,8 @@ class CoverOptions:
     """No run is longer, and nothing deeper is searched."""
     length: int | None = None
     """No run is longer, unless it needs more steps to reach an action."""
-    has_refusals: bool = False
-    """Whether the paths on which an action is disabled count too, because they can be compared."""
+    refusals: Collection[str] = ()
+    """The kinds of steps, action or receive, whose disabled paths count too, because they can be compared."""
 
     def __post_init__(self) -> None:
         if self.kind not in COVER_KINDS:
@@ -63,7 +63,7 @@ class Cover:
         self.paths = [
             call
             for call, witness in self.search.witnesses.items()
-            if call.is_enabled or (options.has_refusals and call.instance.kind == "action")
+            if call.is_enabled or (call.is_guarded and call.instance.kind in options.refusals)
             if options.depth is None or witness.depth < options.depth
         ]
         """The paths to cover, nearest first."""
@@ -93,9 +93,10 @@ class Cover:
         self._add_state(walk.states[: len(walk.calls[: self.options.depth]) + 1][-1])
 
     def _add_state(self, state: StateKey) -> None:
-        if self.options.has_refusals and state not in self._visited:
+        if self.options.refusals and state not in self._visited:
             self._visited.add(state)
-            self.taken_paths.update(self._walker.list_refusals(state))
+            guarded = self._walker.list_guarded(state, self.options.refusals)
+            self.taken_paths.update(call for call in guarded if not call.is_enabled)
 
     def generate_runs(self) -> Iterator[Walk]:
         """Yield the runs, and count each as covered."""

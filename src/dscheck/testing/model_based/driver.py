@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dscheck.checker.rules.instances import Instance
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.testing.model_based.json_values import matches_in_any_order, to_json
@@ -38,8 +37,8 @@ class Driver(ABC):
     """The connection to an adapter. Its methods may raise DriverError."""
 
     name: str
-    has_allows: bool
-    """Whether the adapter can say which actions the implementation would accept."""
+    refusals: Collection[str]
+    """The kinds of steps, action or receive, of which the adapter can say whether it would accept them."""
     state_call: str
     """For messages: what returns the adapter's state."""
 
@@ -56,8 +55,8 @@ class Driver(ABC):
         """Return some of the model's variables."""
 
     @abstractmethod
-    def allows(self, action: Instance) -> bool | None:
-        """Return whether the implementation would accept an action; None if that is unknown."""
+    def allows(self, call: Call) -> bool | None:
+        """Return whether the implementation would accept a step with some choice; None if that is unknown."""
 
     @abstractmethod
     def matches(self, expected: Any, actual: Any) -> bool:
@@ -111,8 +110,8 @@ class Comparison:
         variables = self.driver.read_state()
         if lines := list(self._compare_variables(variables, state, call)):
             raise DriverError(DIFFERS, *lines)
-        answers = self._query_allows()
-        if lines := list(self._compare_enabled_actions(answers, state)):
+        answers = self._query_allows(state)
+        if lines := list(self._compare_guards(answers)):
             raise DriverError(DIFFERS, *lines)
         if call is not None:
             self.counts["comparison"] += len(variables) + len(answers)
@@ -148,20 +147,19 @@ class Comparison:
             yield f"{self.driver.name} sent {self.driver.format(messages)}"
             yield f"the model sent {self.driver.format(expected)}"
 
-    def _query_allows(self) -> dict[int, bool]:
-        """Return the adapter's known answers, by the tree of the action."""
-        if not self.driver.has_allows:
-            return {}
-        answers = {tree: self.driver.allows(action) for tree, action in self.walker.actions.items()}
-        return {tree: answer for tree, answer in answers.items() if answer is not None}
+    def _query_allows(self, state: StateKey) -> dict[Call, bool]:
+        """Return the adapter's known answers."""
+        calls = self.walker.list_guarded(state, self.driver.refusals) if self.driver.refusals else ()
+        answers = {call: self.driver.allows(call) for call in calls}
+        return {call: answer for call, answer in answers.items() if answer is not None}
 
-    def _compare_enabled_actions(self, answers: Mapping[int, bool], state: StateKey) -> Iterator[str]:
-        """Yield a line for each action on which the adapter's `allows` and the model disagree."""
+    def _compare_guards(self, answers: Mapping[Call, bool]) -> Iterator[str]:
+        """Yield a line for each step on which the adapter's `allows` and the model disagree."""
         name = self.driver.name
-        for tree, answer in answers.items():
-            if answer != self.walker.find_calls(tree, state)[0].is_enabled:
+        for call, answer in answers.items():
+            if answer != call.is_enabled:
                 allowing, rejecting = (name, "the model") if answer else ("the model", name)
-                yield f"{allowing} allows {self.walker.actions[tree].label()} now, but {rejecting} does not"
+                yield f"{allowing} allows {call.text} now, but {rejecting} does not"
 
     def shrink(self, mismatch: Mismatch) -> Mismatch:
         """Remove steps for as long as some mismatch remains, although it may become a different one.

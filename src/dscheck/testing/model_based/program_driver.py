@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
-from dscheck.checker.rules.instances import Instance
 from dscheck.checker.traces.itf_values import name_arguments
 from dscheck.common.formatting import format_duration, shorten
 from dscheck.testing.model_based.driver import CRASHED, DIFFERS, HANGS, Driver, DriverError, ProtocolError
@@ -31,7 +30,8 @@ class ProgramDriver(Driver):
     """Sends requests to one process for all runs, and starts another after a crash."""
 
     def __init__(self, walker: ModelWalker, command: Sequence[str], timeout: float, has_allows: bool) -> None:
-        self.name, self.has_allows = shorten(shlex.join(command), 60), has_allows
+        self.name = shorten(shlex.join(command), 60)
+        self.refusals = ("action", "receive") if has_allows else ()
         self.state_call = f"the state request to {self.name}"
         self._walker, self._command, self._timeout = walker, command, timeout
         self._process: LineProcess | None = None
@@ -62,8 +62,8 @@ class ProgramDriver(Driver):
 
     def step(self, call: Call) -> None:
         self._has_stepped = True
-        args = to_json(name_arguments(call.instance.kind, call.name, call.instance.source, call.args))
-        reply = self._request("step", name=call.name, args=args, choices=to_json(call.footprint.run.chosen))
+        choices = to_json(call.footprint.run.chosen)
+        reply = self._request("step", name=call.name, args=_encode_arguments(call), choices=choices)
         if reply.get("error") is not None:
             error = shorten(reply["error"], _MAX_WIDTH)
             raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}")
@@ -72,9 +72,8 @@ class ProgramDriver(Driver):
         state: dict[str, Any] = self._request("state")["state"]
         return state
 
-    def allows(self, action: Instance) -> bool | None:
-        args = to_json(name_arguments(action.kind, action.name, action.source, action.args))
-        answer: bool | None = self._request("allows", name=action.name, args=args)["allows"]
+    def allows(self, call: Call) -> bool | None:
+        answer: bool | None = self._request("allows", name=call.name, args=_encode_arguments(call))["allows"]
         return answer
 
     def matches(self, expected: Any, actual: Any) -> bool:
@@ -104,6 +103,10 @@ class ProgramDriver(Driver):
                 f"{self.name} sent a broken line: {error}\n  request   {shown}\n  reply     {text}\n"
                 f"  expected  {_EXPECTED[op]}, on one line; write logs to standard error"
             ) from None
+
+
+def _encode_arguments(call: Call) -> Any:
+    return to_json(name_arguments(call.instance.kind, call.name, call.instance.source, call.args))
 
 
 def _parse_reply(op: str, line: bytes) -> dict[str, Any]:

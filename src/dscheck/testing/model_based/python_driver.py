@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
 from inspect import Parameter, isawaitable, iscoroutinefunction, signature
 from traceback import format_exception_only
@@ -12,11 +12,11 @@ from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.rules.instances import Instance
 from dscheck.common.errors import DscheckError
 from dscheck.testing.model_based.driver import DIFFERS, Driver, DriverError
 from dscheck.testing.model_based.walker import FAULTS, Call, ModelWalker, StateKey, to_plain
 
+_ALLOWS: Final = {"action": "allows", "receive": "allows_message"}
 _INITIAL: Final = "initial"
 """The parameter of an adapter that gets the variables of the initial state."""
 
@@ -33,7 +33,11 @@ class PythonDriver(Driver):
         self.walker = ModelWalker(model, ())
         with self.open_run(self.walker.initial[0]):
             self._validate(model)
-            self.has_allows = hasattr(self._adapter, "allows")
+            self.refusals = [
+                kind
+                for kind, method in _ALLOWS.items()
+                if hasattr(self._adapter, method) and method not in self.walker.methods
+            ]
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
 
@@ -61,7 +65,9 @@ class PythonDriver(Driver):
             try:
                 yield
             finally:
-                getattr(self._adapter, "close", lambda: None)()
+                # If the model has a step `close`, the method may be only that, and may refuse to run now.
+                with suppress(Exception) if "close" in self.walker.methods else nullcontext():
+                    getattr(self._adapter, "close", lambda: None)()
 
     def step(self, call: Call) -> None:
         try:
@@ -78,8 +84,9 @@ class PythonDriver(Driver):
             )
         return variables
 
-    def allows(self, action: Instance) -> bool | None:
-        answer = self._adapter.allows(action.name, *map(to_plain, action.args))
+    def allows(self, call: Call) -> bool | None:
+        method = getattr(self._adapter, _ALLOWS[call.instance.kind])
+        answer = method(call.name, *call.plain_args[: len(call.args)])
         return None if answer is None else bool(answer)
 
     def matches(self, expected: Any, actual: Any) -> bool:

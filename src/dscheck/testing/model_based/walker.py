@@ -20,6 +20,7 @@ from dscheck.testing.model_based.paths import PathCache
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.notation.messages import Message
     from dscheck.checker.rules.footprint import Footprint
     from dscheck.checker.rules.slot import State
     from dscheck.checker.traces.trace import Trace
@@ -45,6 +46,8 @@ class Call:
     tree: int
     instance: Instance
     footprint: Footprint
+    is_guarded: bool
+    """Whether the model's method decides if it is enabled: it is an action, or its message can arrive."""
 
     @property
     def name(self) -> str:
@@ -57,7 +60,11 @@ class Call:
     @cached_property
     def label(self) -> str:
         """Its label in traces, followed by its choices."""
-        return f"{self.instance.label(self.footprint.run.delivered)} {self.footprint.run.picks}"
+        return f"{self.text} {self.footprint.run.picks}"
+
+    @property
+    def text(self) -> str:
+        return self.instance.label(self.footprint.run.delivered)
 
     @cached_property
     def args(self) -> tuple[Any, ...]:
@@ -89,14 +96,12 @@ class ModelWalker:
         self.model, self.faults = model, FAULTS if faults is None else faults
         self.system = System(model, properties=(), only=self._is_allowed)
         self.initial = [make_state_key(state) for state in self.system.initial]
-        self.actions = {tree: self.system.instances[tree] for tree in self.system.trees("action")}
-        """The instances of all actions, by tree."""
         self.methods = [one.name for kind in ("action", "receive") for one in model.declared(kind)]
         """The names of all actions and handlers."""
         self._bounds = self.system.trees("bound")
         self.paths = PathCache(self.system)
         self._calls: dict[int, list[Call]] = {}
-        self.list_calls = lru_cache(_CACHED_STATES)(self._list_calls)
+        self._list_paths_cached = lru_cache(_CACHED_STATES)(self._list_paths)
         self.decode_variables = lru_cache(_CACHED_STATES)(self._decode_variables)
 
     def _is_allowed(self, instance: Instance) -> bool:
@@ -111,23 +116,38 @@ class ModelWalker:
             if error := next((one.error for one in footprints if one.error is not None), None):
                 raise ModelError(f"{instance.label()} raised {error!r}") from error
             enabled = [one for one in footprints if one.leaf != DISABLED]
-            calls = [Call(tree, instance, one) for one in enabled or footprints[:1]]
+            is_guarded = instance.kind == "action" or (
+                instance.kind == "receive" and self._can_arrive(footprints[0].run.delivered, state)
+            )
+            calls = [Call(tree, instance, one, is_guarded) for one in enabled or footprints[:1]]
             self._calls[id(footprints)] = calls
         return calls
 
-    def _list_calls(self, state: StateKey) -> list[Call]:
-        """Return the steps that are enabled in a state."""
-        calls: list[Call] = []
-        for tree in self.system.trees(*STEPS):
-            delivery = self.system.instances[tree].delivery
-            if delivery is None or delivery.presence.evaluate(state):
-                calls += [call for call in self.find_calls(tree, state) if call.is_enabled]
-        return calls
+    def _can_arrive(self, message: Message | None, state: StateKey) -> bool:
+        if message is None:
+            return False
+        layout, view = self.model.layout, self.system.view(state)
+        side = layout.partition and view.value(layout.partition)
+        is_cut_off = side and message.src is not None and (message.src in side) != (message.dst in side)
+        return not is_cut_off and (message.dst not in layout.up or view.value(layout.up[message.dst]))
 
-    def list_refusals(self, state: StateKey) -> list[Call]:
-        """Return the paths of the actions that are disabled in a state."""
-        enabled = {call.tree for call in self.list_calls(state)}
-        return [self.find_calls(tree, state)[0] for tree in self.actions if tree not in enabled]
+    def _list_paths(self, state: StateKey) -> list[list[Call]]:
+        """Return `find_calls` of each instance, except for messages that are not in flight."""
+        return [
+            self.find_calls(tree, state)
+            for tree, instance in enumerate(list(self.system.instances))
+            if instance.kind in STEPS
+            if instance.delivery is None or instance.delivery.presence.evaluate(state)
+        ]
+
+    def list_calls(self, state: StateKey) -> list[Call]:
+        """Return the steps that are enabled in a state."""
+        return [call for calls in self._list_paths_cached(state) if calls[0].is_enabled for call in calls]
+
+    def list_guarded(self, state: StateKey, kinds: Collection[str]) -> list[Call]:
+        """Return one path, enabled or not, of each action or delivery that `is_guarded` in a state."""
+        firsts = (calls[0] for calls in self._list_paths_cached(state))
+        return [call for call in firsts if call.is_guarded and call.instance.kind in kinds]
 
     def is_within_bounds(self, state: StateKey) -> bool:
         return all(self.paths.find(tree, state)[0].leaf > 0 for tree in self._bounds)

@@ -1,0 +1,300 @@
+"""Covers take every action, path or transition, stay within their limits, and report their share."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+from hypothesis import settings
+
+from dscheck import (
+    DscheckError,
+    Message,
+    Model,
+    ModelError,
+    Node,
+    action,
+    bound,
+    choose,
+    eventually,
+    explore,
+    receive,
+    require,
+    var,
+)
+from dscheck.checker.catalogue import model_class
+from dscheck.checker.traces.pictures.arrows import iter_in_flight
+from dscheck.common.outcome import CheckFailed
+from dscheck.testing import conforms
+from dscheck.testing.model_based.accounting import measure_shares
+from dscheck.testing.model_based.cover import RESET_STEPS, Cover, CoverOptions
+from dscheck.testing.model_based.walker import ModelWalker
+from dscheck.testing.summaries import collect_summaries
+
+
+def generate(model: Model, kind: Any = "transitions", budget: int = 50_000, **options: Any):
+    walker = ModelWalker(model)
+    cover = Cover(walker, CoverOptions(kind=kind, budget=budget, **options))
+    return walker, list(cover.generate_runs()), measure_shares(walker, cover)
+
+
+def summarise(model: Any, adapter: Any, **options: Any) -> str:
+    with collect_summaries() as summaries:
+        conforms(model, adapter, **options)
+    [summary] = summaries
+    return summary
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "rate_limiter",
+        *(
+            pytest.param(name, marks=pytest.mark.slow)
+            for name in ("read_repair", "ring_election", "dual_write", "lost_update", "single_copy_register")
+        ),
+    ],
+)
+def test_runs_take_exactly_the_transitions_of_the_state_graph(name: str) -> None:
+    model = model_class(name)()
+    walker, walks, shares = generate(model)
+    graph = explore(model, properties=[], symmetry="off", allow_vacuous=True).to_networkx()
+
+    def describe(variables: Any, messages: Any) -> tuple[Any, ...]:
+        return tuple(sorted(variables.items())), tuple(sorted(messages))
+
+    states = {index: describe(data["variables"], data["messages"]) for index, data in graph.nodes(data=True)}
+    expected = {(states[old], data["action"], states[new]) for old, new, data in graph.edges(data=True)}
+    taken = set()
+    for trace in map(walker.build_trace, walks):
+        path = list(map(describe, trace.states(), iter_in_flight(trace)))
+        taken.update(zip(path, (step.name for step in trace.steps), path[1:], strict=False))
+    assert taken == expected
+    assert all(share.covered == share.total and share.is_total_exact for share in shares)
+
+
+def test_two_phase_commit_needs_few_short_runs_and_they_are_repeatable() -> None:
+    _, walks, shares = generate(model_class("two_phase_commit")())
+    assert [str(share) for share in shares] == ["all 7 actions", "all 17 paths", "all 1,145 transitions"]
+    assert len(walks) <= 302
+    assert max(len(walk.calls) for walk in walks) <= 20
+    first, again = (generate(model_class("two_phase_commit")(), budget=200)[1] for _ in range(2))
+    assert [walk.states for walk in first] == [walk.states for walk in again]
+
+
+@pytest.mark.parametrize("budget", [1, 12, 60, 300])
+def test_budget_is_kept_and_the_share_is_what_was_taken(budget: int) -> None:
+    _, walks, (actions, _, transitions) = generate(model_class("two_phase_commit")(), budget=budget)
+    assert sum(RESET_STEPS + len(walk.calls) for walk in walks) <= budget
+    steps = {(state, call) for walk in walks for state, call in zip(walk.states, walk.calls, strict=False)}
+    assert (transitions.covered, transitions.total) == (len(steps), 1145)
+    assert (actions.covered, actions.total) == (len({call.name for _, call in steps}), 7)
+
+
+class Counter(Model):
+    count: int = var(0)
+
+    @action
+    def increment(self) -> None:
+        self.count += 1
+
+    @action
+    def reset(self) -> None:
+        require(self.count == 30)
+        self.count = 0
+
+
+class BoundedCounter(Counter):
+    @bound
+    def is_small(self) -> bool:
+        return self.count < 4
+
+    @eventually
+    def grows(self) -> bool:
+        return self.count > 0
+
+
+class CounterAdapter:
+    count = 0
+
+    def increment(self) -> None:
+        self.count += 1
+
+    def reset(self) -> None:
+        self.count = 0
+
+    def state(self) -> dict[str, int]:
+        return {"count": self.count}
+
+
+def test_action_beyond_the_length_of_runs_is_still_taken() -> None:
+    class Broken(CounterAdapter):
+        def reset(self) -> None: ...
+
+    with pytest.raises(AssertionError, match="after 31 steps"):
+        conforms(Counter, Broken, steps=3)
+
+
+def test_unbounded_model_is_never_called_covered() -> None:
+    summary = summarise(Counter, CounterAdapter, steps=3)
+    assert re.search(r"all 2 actions; \d+ of at least \d+ paths; \d+ of at least \d+ transitions", summary)
+    assert "the search was cut" in summary
+    with pytest.raises(DscheckError, match="a strict check leaves nothing out"):
+        conforms(Counter, CounterAdapter, steps=3, strict=True)
+
+
+def test_account_names_disabled_actions_and_unchecked_formulas() -> None:
+    summary = summarise(BoundedCounter, CounterAdapter, strict=True)
+    assert "all 4 transitions" in summary
+    assert "reset (never enabled in the model)" in summary
+    assert "grows (liveness and temporal formulas are not checked" in summary
+
+
+def test_action_that_the_budget_leaves_out_is_a_doubt() -> None:
+    with pytest.raises(
+        DscheckError, match=r"hidden in reset \(the model reaches it in 31 steps.*raise budget"
+    ):
+        conforms(Counter, CounterAdapter, budget=20)
+    assert "accepted" in summarise(Counter, CounterAdapter, budget=20, allow_vacuous=True)
+
+
+@pytest.mark.parametrize("options", [{"cover": "states"}, {"budget": 0}, {"budget": "many"}])
+def test_invalid_options_are_refused(options: dict[str, Any]) -> None:
+    with pytest.raises(DscheckError, match=next(iter(options))):
+        conforms(Counter, CounterAdapter, **options)
+
+
+def test_exception_of_the_model_is_an_error() -> None:
+    class Dividing(Counter):
+        @action
+        def reset(self) -> None:
+            self.count = 1 // (self.count - 5) * 0
+
+    with pytest.raises(ModelError, match="ZeroDivisionError"):
+        conforms(Dividing, CounterAdapter)
+
+
+def test_pass_outside_pytest_prints_its_account(capsys, monkeypatch) -> None:
+    monkeypatch.setattr("dscheck.testing.summaries._collectors", [])
+    conforms(BoundedCounter, CounterAdapter)
+    assert capsys.readouterr().err.startswith("CounterAdapter conforms to BoundedCounter in ")
+
+
+@pytest.mark.slow
+def test_default_budget_follows_the_settings_of_hypothesis() -> None:
+    summary = summarise(model_class("two_phase_commit"), TwoPhaseCommitAdapter)
+    assert f"beyond the budget of {20 * settings().max_examples:,} steps" in summary
+
+
+class TwoPhaseCommitAdapter:
+    decision = "init"
+
+    def prepare(self, *_: Any) -> None: ...
+
+    give_up = on_prepared = on_commit = on_abort = prepare
+
+    def commit(self, tm: str) -> None:
+        self.decision = "committed"
+
+    def abort(self, tm: str) -> None:
+        self.decision = "aborted"
+
+    def state(self) -> dict[str, str]:
+        return {"tm1.state": self.decision}
+
+
+def test_commit_that_raises_is_found_and_drawn() -> None:
+    class Broken(TwoPhaseCommitAdapter):
+        def commit(self, tm: str) -> None:
+            raise NotImplementedError
+
+    with pytest.raises(CheckFailed, match="after 7 steps") as raised:
+        conforms(model_class("two_phase_commit"), Broken)
+    assert "commit(tm1)" in raised.value.outcome.to_html()
+
+
+class Peer(Node):
+    level: int = var(0)
+
+
+class Ping(Message):
+    level: int
+
+
+class Pings(Model):
+    def setup(self) -> None:
+        self.first, self.second = self.make(Peer, 2, "p")
+        self.first.level = choose([1, 2])
+
+    @action
+    def ping(self) -> None:
+        self.first.send(self.second, Ping(level=self.first.level))
+
+    @receive
+    def on_ping(self, peer: Peer, m: Ping) -> None:
+        peer.level = m.level
+
+
+class PingAdapter:
+    def __init__(self, initial: dict[str, Any]) -> None:
+        self.level, self.sent = initial["p1.level"], []
+
+    def ping(self) -> None:
+        self.sent = [Ping(src="p1", dst="p2", level=self.level)]
+
+    def on_ping(self, peer: str, m: Ping) -> None:
+        self.sent = []
+
+    def state(self) -> dict[str, Any]:
+        return {"p1.level": self.level, "network::sent": self.sent}
+
+
+def test_adapter_gets_its_initial_state_and_its_messages_are_compared() -> None:
+    class Constant(PingAdapter):
+        def ping(self) -> None:
+            self.sent = [Ping(src="p1", dst="p2", level=1)]
+
+    assert "network::sent" not in summarise(Pings, PingAdapter)
+    with pytest.raises(
+        AssertionError, match=r"Constant sent \[Ping\(level=1\) p1->p2\]\n.*\[Ping\(level=2\)"
+    ):
+        conforms(Pings, Constant)
+
+
+def test_handler_with_a_weaker_guard_is_found_by_allows_message() -> None:
+    class Guarded(Pings):
+        @receive
+        def on_ping(self, peer: Peer, m: Ping) -> None:
+            require(m.level > peer.level)
+            peer.level = m.level
+
+    class Permissive(PingAdapter):
+        def allows_message(self, step: str, peer: str, m: Ping) -> bool:
+            return True
+
+    conforms(Guarded, PingAdapter)
+    with pytest.raises(AssertionError, match=r"Permissive allows on_ping\(p2\) Ping\(level=.\) p1->p2 now"):
+        conforms(Guarded, Permissive)
+
+
+def test_action_named_close_may_refuse_to_end_a_run() -> None:
+    class Door(Model):
+        is_open: bool = var(True)
+
+        @action
+        def close(self) -> None:
+            require(self.is_open)
+            self.is_open = False
+
+    class Adapter:
+        is_open = True
+
+        def close(self) -> None:
+            assert self.is_open
+            self.is_open = False
+
+        def state(self) -> dict[str, bool]:
+            return {"is_open": self.is_open}
+
+    conforms(Door, Adapter)
