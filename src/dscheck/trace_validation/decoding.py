@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator
-from itertools import islice
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.messages import Message
@@ -22,6 +22,7 @@ from dscheck.checker.traces.itf_values import (
     name_arguments,
 )
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
+from dscheck.trace_validation.large_values import LongItems
 from dscheck.trace_validation.network import Envelope, count_copies
 from dscheck.trace_validation.state import Cell, Cells, Move, decode
 from dscheck.trace_validation.steps import get_actor
@@ -32,38 +33,42 @@ if TYPE_CHECKING:
 
 
 class _Renderer:
-    """Formats and encodes variables. Each item of a list or set is rendered once for all states."""
+    """Formats and encodes variables. What the states of a trace share is rendered once."""
 
     def __init__(self) -> None:
         self._results: defaultdict[Callable[[Any], Any], dict[int, Any]] = defaultdict(dict)
-        """By function and id of the item. The states keep the items alive."""
+        """By function and id of its argument. The states keep the arguments alive."""
+        self._sorted: dict[int, list[Any]] = {}
+        """The members of sets, by the id of the cell's value."""
 
     def format(self, cell: Cell, value: Any) -> str:
-        value = decode(cell, value)
         if isinstance(cell, Collection) and cell.universe is not None:
-            return f"{{{', '.join(format_value(one) for one in cell.universe if one in value)}}}"
-        if type(value) is frozenset:
-            return f"{{{', '.join(self._map(format_value, self._sort(value)))}}}"
-        if type(value) is list:
-            return f"[{', '.join(self._map(format_value, value))}]"
-        return format_value(value)
+            members = decode(cell, value)
+            return f"{{{', '.join(format_value(one) for one in cell.universe if one in members)}}}"
+        if isinstance(cell, Collection) or type(value) is frozenset:
+            return f"{{{', '.join(self._map(format_value, self._sort(cell, value)))}}}"
+        if isinstance(value, LongItems):
+            return f"[{', '.join(text[1:-1] for text in self._map(repr, value.chunks))}]"
+        return format_value(decode(cell, value))
 
     def encode(self, variables: Iterable[tuple[Cell, Any]]) -> dict[str, Entry]:
-        return {str(cell): make_entry(cell, self._encode(decode(cell, value))) for cell, value in variables}
+        return {str(cell): make_entry(cell, self._encode(cell, value)) for cell, value in variables}
 
-    def _encode(self, value: Any) -> Any:
-        if type(value) is frozenset:
-            return {"#set": self._map(encode_value, self._sort(value))}
-        return self._map(encode_value, value) if type(value) is list else encode_value(value)
+    def _encode(self, cell: Cell, value: Any) -> Any:
+        if isinstance(cell, Collection) or type(value) is frozenset:
+            return {"#set": self._map(encode_value, self._sort(cell, value))}
+        if isinstance(value, LongItems):
+            return list(chain.from_iterable(self._map(encode_value, value.chunks)))
+        return encode_value(value)
 
-    def _sort(self, members: frozenset[Any]) -> list[Any]:
-        if {*map(type, members)} in ({int}, {str}):
-            return sorted(members)
-        items = list(members)
-        keys = self._map(order, items)
-        return [items[index] for index in sorted(range(len(items)), key=keys.__getitem__)]
+    def _sort(self, cell: Cell, value: Any) -> list[Any]:
+        if id(value) not in self._sorted:
+            members = list(decode(cell, value))
+            keys = members if {*map(type, members)} in ({int}, {str}) else self._map(order, members)
+            self._sorted[id(value)] = [members[i] for i in sorted(range(len(members)), key=keys.__getitem__)]
+        return self._sorted[id(value)]
 
-    def _map(self, function: Callable[[Any], Any], items: list[Any]) -> list[Any]:
+    def _map(self, function: Callable[[Any], Any], items: Sequence[Any]) -> list[Any]:
         results = self._results[function]
         return [
             results[name] if (name := id(item)) in results else results.setdefault(name, function(item))
@@ -125,9 +130,9 @@ def _build_step(move: Move, after: Cells, renderer: _Renderer) -> Step:
             get_label(move), name="assign", actor=owner, changes=changed, encoded=EncodedValues(variables)
         )
     copies = Counter[TraceMessage]()
-    for cell, count in move.copies.items():
+    for cell, held in move.copies.items():
         assert isinstance(cell, Envelope)
-        copies[describe_message(cell.message)] = count_copies(count) - count_copies(move.old[cell])
+        copies[describe_message(cell.message)] = count_copies(held) - count_copies(move.old[cell])
     actor, last = get_actor(step), step.args[-1] if step.args else None
     return Step(
         label=step.label(),

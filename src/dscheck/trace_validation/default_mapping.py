@@ -28,6 +28,7 @@ _PARTS: Final = {
     "clock": (("clock", "vc"), (dict,)),
 }
 """For each field of a reading: the keys that give it, and the types that they must have."""
+_PART_KEYS: Final = frozenset(key for keys, _ in _PARTS.values() for key in keys)
 _VARIABLE: Final = re.compile(r"(?:len\()?(?:[^.\[\]]++\.)?(\w++)")
 _MIN_SIMILARITY: Final = 0.8
 _ADVICE: Final = "To read other records, write a mapping."
@@ -94,10 +95,11 @@ class DefaultMapping:
         node = rest.pop("node", None)
         if name in self._steps.handlers and name not in self._steps.fixed:
             parts["receives"] = {**self._pop_message_fields(str(name), rest), **parts.get("receives", {})}
-        parts["before"] = dict(self._flatten(parts.get("before", {})))
-        parts["after"] = _merge([*self._flatten(rest), *self._flatten(parts.get("after", {}))])
-        for part in ("before", "after"):
-            parts[part] = self._qualify_shared_names(parts[part])
+        if "before" in parts:
+            parts["before"] = self._qualify_shared_names(dict(self._flatten(parts["before"])))
+        if rest or "after" in parts:
+            facts = _merge([*self._flatten(rest), *self._flatten(parts.get("after", {}))])
+            parts["after"] = self._qualify_shared_names(facts)
         is_open = node is None and len(parts.get("args", ())) < len(parameters) and action == name
         self._note_ignored(parameters, is_open=is_open, has_step=bool(action or parts.get("receives")))
         if action is None and not any(parts.get(part) for part in ("receives", "sends", "before", "after")):
@@ -144,8 +146,9 @@ class DefaultMapping:
         return name if name in self._steps.names else None
 
     def _pop_parts(self, rest: dict[str, Any]) -> Iterator[tuple[str, Any]]:
-        for part, (keys, types) in _PARTS.items():
-            for key in keys:
+        present = _PART_KEYS.intersection(rest)
+        for part, (keys, types) in _PARTS.items() if present else ():
+            for key in filter(present.__contains__, keys):
                 value = rest.get(key)
                 is_variable = key in self._variables and not (part == "after" and self._has_variables(value))
                 if isinstance(value, types) and not is_variable:

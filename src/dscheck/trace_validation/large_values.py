@@ -32,11 +32,11 @@ class _Chunk(Items):
 class LongItems(Items):
     """The content of a long list or deque. All chunks are full, except the first and the last."""
 
-    _chunks: tuple[_Chunk, ...]
+    chunks: tuple[_Chunk, ...]
     _length: int
 
     def __init__(self, chunks: tuple[_Chunk, ...], length: int) -> None:
-        vars(self).update(_chunks=chunks, _length=length)
+        vars(self).update(chunks=chunks, _length=length)
 
     @classmethod
     def split(cls, items: tuple[Any, ...]) -> LongItems:
@@ -49,21 +49,21 @@ class LongItems(Items):
 
     @cached_property
     def _key(self) -> Hashable:
-        return LongItems, tuple([chunk.token for chunk in self._chunks])
+        return LongItems, tuple([chunk.token for chunk in self.chunks])
 
     def __len__(self) -> int:
         return self._length
 
     def __iter__(self) -> Iterator[Any]:
-        return chain.from_iterable([chunk.items for chunk in self._chunks])
+        return chain.from_iterable([chunk.items for chunk in self.chunks])
 
     def __getitem__(self, index: int) -> Any:
         number, offset = self._locate(index)
-        return self._chunks[number].items[offset]
+        return self.chunks[number].items[offset]
 
     def _locate(self, index: int) -> tuple[int, int]:
         """Return the chunk of a valid index, and the offset in it."""
-        index, first = index % self._length, len(self._chunks[0].items)
+        index, first = index % self._length, len(self.chunks[0].items)
         return (0, index) if index < first else divmod(index - first + CHUNK_SIZE, CHUNK_SIZE)
 
     def _is_index(self, index: Any) -> bool:
@@ -94,7 +94,7 @@ class LongItems(Items):
                 return self._extend(tuple(items))
             case "__setitem__", index, item if self._is_index(index):
                 number, offset = self._locate(index)
-                old = self._chunks[number].items
+                old = self.chunks[number].items
                 return self._replace(number, (*old[:offset], item, *old[offset + 1 :]))
         end = self._find_popped_end(call)
         if end is None or self._length <= CHUNK_SIZE:
@@ -102,8 +102,8 @@ class LongItems(Items):
             call.perform(container)
             return Items(tuple(container))
         if end == 0:
-            return self._replace(0, self._chunks[0].items[1:])
-        return self._replace(len(self._chunks) - 1, self._chunks[-1].items[:-1])
+            return self._replace(0, self.chunks[0].items[1:])
+        return self._replace(len(self.chunks) - 1, self.chunks[-1].items[:-1])
 
     def _find_popped_end(self, call: MethodCall) -> int | None:
         """Return 0 or -1 if the call removes the first or the last item."""
@@ -117,13 +117,15 @@ class LongItems(Items):
         return None
 
     def _replace(self, number: int, items: tuple[Any, ...]) -> LongItems:
-        chunks, new = self._chunks, (_Chunk(items),) if items else ()
+        chunks, new = self.chunks, (_Chunk(items),) if items else ()
         length = self._length + len(items) - len(chunks[number].items)
         return LongItems(chunks[:number] + new + chunks[number + 1 :], length)
 
     def _extend(self, items: tuple[Any, ...]) -> LongItems:
-        end = LongItems.split(self._chunks[-1].items + items)
-        return LongItems(self._chunks[:-1] + end._chunks, self._length + len(items))
+        if len(last := self.chunks[-1].items + items) <= CHUNK_SIZE:
+            return LongItems((*self.chunks[:-1], _Chunk(last)), self._length + len(items))
+        end = LongItems.split(last)
+        return LongItems(self.chunks[:-1] + end.chunks, self._length + len(items))
 
 
 def _has_int_bounds(part: slice) -> bool:

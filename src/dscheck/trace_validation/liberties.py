@@ -7,6 +7,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 from dscheck.common.formatting import plural
+from dscheck.trace_validation.steps import list_arguments
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
@@ -41,7 +42,7 @@ def add_liberty(liberties: Liberties, kind: Liberty, subject: str = "", count: i
 
 def list_guessed_parameters(parameters: Sequence[str], candidates: Iterable[Instance]) -> dict[int, str]:
     """Return the parameters, by position, in which the steps differ that one record may mean."""
-    arguments = [step.args for step in candidates]
+    arguments = list_arguments(candidates)
     return {
         index: name
         for index, name in enumerate(parameters)

@@ -19,6 +19,7 @@ from dscheck.trace_validation.readings import LogError
 ATOMS: Final = frozenset((type(None), bool, int, str))
 _NUMBERS: Final = (int, float)
 NUMBER: Final = re.compile(r"[-+]?[0-9]++(\.[0-9]*+)?([eE][-+]?[0-9]{1,3})?")
+_INDEX: Final = re.compile(r"-?\d{1,18}")
 _MAX_WIDTH: Final = 160
 
 
@@ -120,15 +121,15 @@ def matches_in_any_order(actual: Sequence[Any], logged: Sequence[Any]) -> bool:
 
 def find_difference(record: Any, pattern: Mapping[str, Any]) -> str | None:
     """Return the first field of a pattern that a message or record does not match."""
-    if "type" in pattern and not hasattr(record, "type"):
-        if pattern["type"] not in (type(record), type(record).__name__):
-            return "type"
-        return next(
-            (n for n, v in pattern.items() if n != "type" and not matches(get_field(record, n), v)), None
-        )
-    return next(
-        (name for name, value in pattern.items() if not matches(get_field(record, name), value)), None
-    )
+    names_class = "type" in pattern and not hasattr(record, "type")
+    if names_class and pattern["type"] not in (type(record), type(record).__name__):
+        return "type"
+    for name, logged in pattern.items():
+        if getattr(record, name, MISSING) is logged or (names_class and name == "type"):
+            continue
+        if not matches(get_field(record, name), logged):
+            return name
+    return None
 
 
 def get_field(record: Any, name: str) -> Any:
@@ -147,7 +148,7 @@ def get_item(container: Any, logged: Any) -> Any:
     """Return the entry of a table or the item of a sequence, by a key as a log writes it."""
     if isinstance(container, dict):
         return next((value for name, value in container.items() if matches(name, logged)), MISSING)
-    if not (isinstance(container, list | tuple | LongItems) and re.fullmatch(r"-?\d{1,18}", logged)):
+    if not (isinstance(container, list | tuple | LongItems) and _INDEX.fullmatch(logged)):
         raise LogError(
             f"{describe(container)} has no item [{abridge(logged)}]; only tables, lists and tuples have items"
         )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields
 from functools import cached_property, partial
 from inspect import signature
@@ -95,16 +95,21 @@ class _LazySteps(Collection[Instance]):
     """Steps that are too many to store. A search usually reaches a limit before it has tried them all."""
 
     def __init__(self, family: _Family, combinations: Sequence[tuple[Any, ...]]) -> None:
-        self._make, self._combinations = family.make, combinations
+        self._make, self.combinations = family.make, combinations
 
     def __len__(self) -> int:
-        return len(self._combinations)
+        return len(self.combinations)
 
     def __iter__(self) -> Iterator[Instance]:
-        return map(self._make, self._combinations)
+        return map(self._make, self.combinations)
 
     def __contains__(self, step: object) -> bool:
-        return isinstance(step, Instance) and step.args in self._combinations
+        return isinstance(step, Instance) and step.args in self.combinations
+
+
+def list_arguments(steps: Iterable[Instance]) -> Sequence[tuple[Any, ...]]:
+    """Return the arguments of each step, without making those that are lazy."""
+    return steps.combinations if isinstance(steps, _LazySteps) else [step.args for step in steps]
 
 
 class Steps:

@@ -22,7 +22,7 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.trace_validation.liberties import list_guessed_parameters
 from dscheck.trace_validation.matching import matches
 from dscheck.trace_validation.readings import LogError, Reading
-from dscheck.trace_validation.steps import get_actor
+from dscheck.trace_validation.steps import get_actor, list_arguments
 from dscheck.trace_validation.time_stamps import is_time_stamp
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ class Ties:
         candidates = steps.select(name, reading.args, node)
         for index, parameter in list_guessed_parameters(steps.list_parameters(name), candidates).items():
             if (name, parameter) not in self._domains:
-                values = {key(step.args[index]): step.args[index] for step in candidates}
+                values = {key(args[index]): args[index] for args in list_arguments(candidates)}
                 self._domains[name, parameter] = list(values.values())
             yield f"{parameter} of {name}", self._domains[name, parameter]
 

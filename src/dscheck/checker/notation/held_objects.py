@@ -113,7 +113,7 @@ class Bindings:
 
     def commit(self) -> None:
         """Write all assignments to the state. All are read before any is written, since they may be swaps."""
-        if not (rebound := self._rebound()):
+        if not (self._current and (rebound := self._rebound())):
             return
         parts = [target.variable.parts(target.owner, held) for target, held in rebound]
         self._current |= dict(chain.from_iterable(parts))

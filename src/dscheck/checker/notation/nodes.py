@@ -97,7 +97,7 @@ class Node(Ranked, VariableOwner):
         Raises:
             ModelError: An argument has the wrong type, a field is not a valid value, or no handler matches.
         """
-        run = require_run(f"{self}.send(...)")
+        run = require_run(context := f"{self.name}.send(...)")
         if not isinstance(m, Message):
             name = m.__name__ if isinstance(m, type) else "Vote"
             raise ModelError(
@@ -114,7 +114,7 @@ class Node(Ranked, VariableOwner):
         m, to = restore_nodes(m, type(m)), restore_nodes(to)
         src = None if m._is_anonymous else restore_nodes(self)
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
-        check_value(addressed, f"{self.name}.send(...)")
+        check_value(addressed, context)
         run.send(addressed)
         if not self._model.in_setup:
             self._model.handler(addressed)  # raises if there is no handler

@@ -194,7 +194,8 @@ class RecordReader:
         return bool({".csv", ".tsv"} & {*Path(self.name.lower()).suffixes})
 
     def _parse_json_lines(self, lines: Iterable[tuple[int, str]]) -> Iterator[Record]:
-        decode, parse_strict = json.JSONDecoder().raw_decode, RecordParser(json.loads).parse
+        decode = json.JSONDecoder().raw_decode
+        parse_strict = RecordParser(lambda value: decode(value)[0]).parse
         record: Any = {}
         for number, line in lines:
             if (parsed := parse_strict(line)) is not None:
