@@ -87,7 +87,7 @@ def test_correct_program_passes_with_its_account() -> None:
     assert saved["covered"][0] == {"kind": "actions", "covered": 2, "total": 2, "is_total_exact": True}
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("bug", "code", "texts"),
     [

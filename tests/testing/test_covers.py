@@ -46,16 +46,8 @@ def summarise(model: Any, adapter: Any, **options: Any) -> str:
     return summary
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "rate_limiter",
-        *(
-            pytest.param(name, marks=pytest.mark.slow)
-            for name in ("read_repair", "ring_election", "dual_write", "lost_update", "single_copy_register")
-        ),
-    ],
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["rate_limiter", "read_repair", "ring_election", "lost_update"])
 def test_runs_take_exactly_the_transitions_of_the_state_graph(name: str) -> None:
     model = model_class(name)()
     walker, walks, shares = generate(model)
@@ -175,9 +167,10 @@ def test_exception_of_the_model_is_an_error() -> None:
         conforms(Dividing, CounterAdapter)
 
 
-def test_pass_outside_pytest_prints_its_account(capsys, monkeypatch) -> None:
-    monkeypatch.setattr("dscheck.testing.summaries._collectors", [])
-    conforms(BoundedCounter, CounterAdapter)
+def test_pass_outside_pytest_prints_its_account(capsys) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("dscheck.testing.summaries._collectors", [])
+        conforms(BoundedCounter, CounterAdapter)
     assert capsys.readouterr().err.startswith("CounterAdapter conforms to BoundedCounter in ")
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import closing
 from functools import partial
+from os.path import isfile
 from pathlib import Path
 from random import Random
 from typing import Any, Final
@@ -127,7 +128,7 @@ def conform(ctx: click.Context, /, itf: Path | None, faults: tuple[str, ...], **
     if itf is not None and not options[FORCE]:
         _check_folder(itf)
     model, params = get_model(ctx), pop_model_params(options)
-    output_files = _outputs.pop_files(options, inputs=map(Path, program))
+    output_files = _outputs.pop_files(options, inputs=[Path(word) for word in program if isfile(word)])
     cover = CoverOptions(kind=options["cover"], budget=options["budget"], depth=options["depth"])
     strictness = Account(allow_vacuous=options["allow_vacuous"], strict=options["strict"])
     with located_errors(model):
