@@ -202,3 +202,46 @@ def test_what_the_test_stores_is_kept():
 
     assert_passes(create, methods=["add"])
     assert len(CREATED) > 1
+
+
+class Ledger:
+    def __init__(self):
+        self.names, self.text, self.counts, self.events = [], "", {}, []
+
+    def rebind(self, name: str) -> int:
+        self.names = [*self.names, name]
+        return 1
+
+    def write(self, name: str) -> int:
+        self.text += name
+        return 1
+
+    def count(self, name: str) -> int:
+        self.counts[name] = self.counts.get(name, 0) + 1
+        return 1
+
+    def log(self, name: str) -> int:
+        self.events += [f"begin {name}"]
+        self.events += [f"end {name}"]
+        self.counts.setdefault("log", []).append(name)
+        self.counts.setdefault("log", []).append("end")
+        return 1
+
+
+@pytest.mark.parametrize(("method", "name"), [("rebind", "names"), ("write", "text"), ("count", "counts")])
+def test_lost_update_of_public_data_is_found(method, name):
+    others = {"rebind", "write", "count", "log"} - {method}
+    report = assert_fails(Ledger, exclude=sorted(others), clients=2, calls=1)
+    assert f"{name}() returned" in report
+
+
+def test_order_of_a_public_log_is_free():
+    assert_passes(Ledger, exclude=["rebind", "write", "count"], clients=2, calls=1, schedules=100)
+
+
+def test_account_shows_the_mistake_in_a_method_that_always_raises():
+    class Misspelt(Names):
+        def show(self):
+            return nmaes  # noqa: F821
+
+    assert "always raised NameError: name 'nmaes' is not defined" in assert_passes(Misspelt, calls=1)

@@ -11,6 +11,7 @@ from concurrent.futures import Future
 
 import pytest
 
+from dscheck.testing.concurrency.members import find_members
 from testing.checks import assert_fails, assert_passes
 
 pytestmark = pytest.mark.slow
@@ -253,3 +254,68 @@ class TaskReporter:
 @pytest.mark.parametrize("cls", [ThreadReporter, TaskReporter])
 def test_own_work_that_dies_in_a_race_is_a_failure(cls):
     assert "of the object ended with RuntimeError" in assert_fails(cls)
+
+
+class IgnoresTimeout:
+    """Unless it has a `fallback`, a caller that gets no lock goes on without it."""
+
+    def __init__(self, fallback=None):
+        self._lock, self._count, self._fallback = threading.Lock(), 0, fallback
+
+    def next(self) -> int:
+        has_lock = self._lock.acquire(timeout=1)
+        if not has_lock and self._fallback is not None:
+            return self._fallback
+        self._count = count = self._count + 1
+        if has_lock:
+            self._lock.release()
+        return count
+
+
+def test_call_that_goes_on_after_a_timeout_is_found():
+    assert "but it went on" in assert_fails(IgnoresTimeout, clients=2, calls=1)
+    assert_passes(lambda: IgnoresTimeout(fallback=1), schedules=100, clients=2, calls=1)
+
+
+def test_simple_queue_is_atomic():
+    first = [[("put", 0)], [("get_nowait",)], [("empty",)]]
+    assert_passes(lambda: queue.SimpleQueue(), first=first, schedules=100, calls=1)
+
+
+@pytest.mark.parametrize("cls", [threading.Condition, asyncio.Condition])
+def test_clients_acquire_a_condition(cls):
+    assert {"acquire", "release", "wait"} <= find_members(cls()).keys()
+
+
+def test_future_of_asyncio_is_awaited():
+    first = [[("__await__",)], [("set_result", 1), ("result",)], [("cancel",)]]
+    assert "left out" not in assert_passes(lambda: asyncio.Future(), first=first)
+
+
+class Promise:
+    def __init__(self, is_correct):
+        self._is_set, self._is_correct = asyncio.Event(), is_correct
+
+    def __await__(self):
+        yield from self._is_set.wait().__await__()
+        return self._value
+
+    async def resolve(self) -> None:
+        if self._is_correct:
+            self._value = 1
+        self._is_set.set()
+        await asyncio.sleep(0)
+        self._value = 1
+
+
+def test_awaitable_is_the_object():
+    assert "await obj raised AttributeError" in assert_fails(lambda: Promise(False))
+    assert_passes(lambda: Promise(True))
+
+
+def test_awaitable_that_gives_the_object_is_awaited_first():
+    class Connecting:
+        def __await__(self):
+            return asyncio.sleep(0, NarrowedLock()).__await__()
+
+    assert "NarrowedLock is not linearizable" in assert_fails(Connecting)

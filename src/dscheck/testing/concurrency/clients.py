@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.members import supports_with
 from dscheck.testing.concurrency.operations import (
+    AWAIT,
     ENTER,
     EXIT,
     IN_PLACE_OPERATORS,
@@ -149,6 +150,8 @@ class Client:
             return LAST, None  # the client has no result to pass yet
         if name == ITERATE:
             return self._iterate(), None
+        if name == AWAIT:
+            return await resolve(self._instance), None
         if name.endswith(SETTER):
             setattr(self._instance, name.removesuffix(SETTER), *map(self._prepare, arguments))
             return None, None

@@ -14,13 +14,15 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
+from types import CoroutineType, NoneType
 from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.clients import Client, resolve
-from dscheck.testing.concurrency.final_state import read_counts
+from dscheck.testing.concurrency.final_state import FinalValue, read_public_data
 from dscheck.testing.concurrency.operations import (
+    AWAIT,
     EXIT,
     LAST,
     CallRecord,
@@ -30,6 +32,7 @@ from dscheck.testing.concurrency.operations import (
     split_call,
 )
 from dscheck.testing.concurrency.patched_clocks import random_seeds
+from dscheck.testing.concurrency.result_fields import hide_fields
 from dscheck.testing.concurrency.schedules import Choices
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine, TraceScope
 from dscheck.testing.concurrency.tasks import ScheduledLoop
@@ -49,6 +52,10 @@ class RecordedCalls(list[CallRecord]):
         """The exceptions that ended threads and tasks of the object, and that no code has retrieved."""
         self.early_timeout: int | None = None
         """The logical time at which a timeout expired while others could run. A run has at most one."""
+        self.timed_out_early: CallRecord | None = None
+        """The call whose timeout that was."""
+        self.choices = Choices()
+        """The schedule of the run."""
         self.timed_out: list[CallRecord] = []
         """The calls that began after that, and timed out while nothing could run."""
 
@@ -83,10 +90,32 @@ class Subject:
     """Whether a call has blocked, or let time pass, in a sequential run."""
     work: Work = field(default_factory=Work)
 
-    final_counts: dict[str, float] = field(default_factory=dict)
-    """The public numbers of the object after the last concurrent run."""
+    volatile_fields: set[str] = field(default_factory=set)
+    """The fields of results that differ between equal runs, and are not compared."""
+    assumptions: set[str] = field(default_factory=set)
+    """What had to be assumed to accept some run."""
+    final_values: dict[str, FinalValue] = field(default_factory=dict)
+    """The public data of the object after the last concurrent run."""
     ignored_attributes: Sequence[str] | None = None
     """The attributes whose final values are not compared, or None if none is compared."""
+
+    created_class: type = object
+    """The class of what the factory returns, which may be awaitable."""
+    is_awaited: bool = False
+    """Whether that is the object, which clients await. Otherwise awaiting it gives the object."""
+
+    def create_first_instance(self) -> Any:
+        """Create an instance. An awaitable is the object if awaiting it blocks, or gives a constant."""
+        instance, failure = None, None
+        try:
+            instance = self.create_instance()
+        except DscheckError as error:
+            failure = error
+        is_awaitable = hasattr(self.created_class, AWAIT) and self.created_class is not CoroutineType
+        self.is_awaited = is_awaitable and isinstance(instance, NoneType | int | float | str | bytes | tuple)
+        if failure and not self.is_awaited:
+            raise failure
+        return self.create_instance() if self.is_awaited else instance
 
     def create_instance(self, examine: Callable[[Any], Any] = lambda instance: instance) -> Any:
         """Create an instance, and return the result of `examine` for it, which runs under the scheduler."""
@@ -112,8 +141,10 @@ class Subject:
             run.scheduler.choices, run.scheduler.lines = choices, lines
             choices.start(run.instance, run.operations)
             run.run_clients()
-            self.final_counts = read_counts(run.instance)
+            self.final_values = read_public_data(run.instance, self.scope.written_names)
             choices.finish()
+        run.operations.choices = choices
+        self.scope.module_state.note_program(program, self.are_tasks)
         return run.operations
 
     def run_sequentially(
@@ -177,9 +208,11 @@ class ProgramRun:
 
     def _create_instance(self) -> None:
         async def create() -> None:
-            created = self._subject.factory()  # a future is the object itself, and is not awaited
-            is_future = isinstance(created, Future) or asyncio.isfuture(created)
-            self.instance = created if is_future else await resolve(created)
+            subject = self._subject
+            created = subject.factory()  # a future is the object itself, and is not awaited
+            is_object = subject.is_awaited or isinstance(created, Future) or asyncio.isfuture(created)
+            subject.created_class = type(created)
+            self.instance = created if is_object else await resolve(created)
 
         try:
             if self._loop:
@@ -229,6 +262,8 @@ class ProgramRun:
         calls = self.operations
         if is_early:
             calls.early_timeout, self.scheduler.may_time_out_early = next(self._events), False
+            own = [call for call in calls if actor == f"client {call.client + 1}"]
+            calls.timed_out_early = own[-1] if own else None
         elif calls.early_timeout is not None:
             later = (call for call in calls if call.invoked > calls.early_timeout and call.completed is None)
             calls.timed_out += [call for call in later if actor == f"client {call.client + 1}"]
@@ -360,6 +395,8 @@ class ProgramRun:
             task and task.uncancel()
         if error is None:
             record.result, record.outcome, record.outcome_text = outcome
+            if volatile := self._subject.volatile_fields:
+                record.outcome = hide_fields(record.outcome, volatile)
         elif cancellations and isinstance(error, asyncio.CancelledError | TimeoutError):
             record.was_cancelled, record.outcome_text = True, "was cancelled"
         else:

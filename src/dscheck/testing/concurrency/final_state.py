@@ -1,26 +1,88 @@
-"""The public numbers of an object after a run, in which an update may have been lost.
+"""The public data of an object after a run, in which an update may have been lost.
 
-A number may rightly depend on how calls overlap, like a peak or a count of retries. So it is compared only
+A value may rightly depend on how calls overlap, like a peak or a count of retries. So it is compared only
 if one actor overwrote what another had written since the first one read it.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from typing import Final
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Container, Sequence
+from dataclasses import dataclass, field
+from types import NoneType
+from typing import Any, Final
 
-from dscheck.testing.concurrency.object_graph import get_attributes
+from dscheck.testing.concurrency.introspection import get_attributes
 from dscheck.testing.concurrency.operations import CallRecord, Program, take_snapshot
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 
-_STATISTIC: Final = re.compile(r"(?:^|_)(?:hits?|miss|misses|evictions|stats?|last|peak|max)(?:_|$)")
+_STATISTIC: Final = re.compile(r"(?:^|_)(?:hits?|miss|misses|evictions|stats?|last|peak|max|cache)(?:_|$)")
+_MAPPINGS: Final = (dict, defaultdict, OrderedDict, Counter)
+_SEQUENCES: Final = (str, bytes, list, tuple, deque, set, frozenset)
+_MAX_ITEMS: Final = 20
 
 
-def read_counts(instance: object) -> dict[str, float]:
-    """Return the public attributes that are numbers."""
-    attributes = get_attributes(instance).items()
-    return {name: value for name, value in attributes if type(value) in (int, float) and name[0] != "_"}
+@dataclass(frozen=True)
+class FinalValue:
+    """The value of an attribute after all calls."""
+
+    snapshot: Any
+    text: str = field(compare=False)
+    is_mapping: bool = False
+
+
+@dataclass(frozen=True, eq=False)
+class _Unordered:
+    """Equals the snapshot of any sequence with the same items, because a log may have them in any order."""
+
+    snapshot: Any
+
+    def __eq__(self, other: object) -> bool:
+        other = other.snapshot if isinstance(other, _Unordered) else other
+        return _count_items(self.snapshot) == _count_items(other)
+
+    def __hash__(self) -> int:
+        return hash(self.snapshot[0])
+
+
+def _count_items(snapshot: Any) -> Any:
+    match snapshot:
+        case (str(class_name), tuple(items) | str(items) | bytes(items)):
+            return class_name, frozenset(Counter(map(_count_items, items)).items())
+        case (str(class_name), frozenset(items)):
+            return class_name, frozenset(map(_count_items, items))
+        case (tuple(key), tuple(value)):
+            return key, _count_items(value)
+    return snapshot
+
+
+def read_public_data(instance: object, assigned: Container[str]) -> dict[str, FinalValue]:
+    """Return each public attribute that is a number, or plain data.
+
+    A list or set counts only if its name is `assigned`, because one call of its methods loses nothing.
+    """
+    values: dict[str, FinalValue] = {}
+    for name, value in get_attributes(instance).items():
+        if name[0] == "_":
+            continue
+        if type(value) in (int, float):
+            values[name] = FinalValue(take_snapshot(value), repr(value))
+        elif (type(value) in _MAPPINGS or (type(value) in _SEQUENCES and name in assigned)) and _is_plain(
+            value
+        ):
+            values[name] = FinalValue(_Unordered(take_snapshot(value)), repr(value), type(value) in _MAPPINGS)
+    return values
+
+
+def _is_plain(value: Any, depth: int = 2) -> bool:
+    """Return whether a value is small, and consists only of numbers, strings and built-in containers."""
+    cls = type(value)
+    if cls in (NoneType, bool, int, float, str, bytes):
+        return True
+    if cls not in (*_MAPPINGS, *_SEQUENCES) or len(value) > _MAX_ITEMS or not depth:
+        return False
+    return all(_is_plain(item, depth - 1) for item in (*value, *(value.values() if cls in _MAPPINGS else ())))
 
 
 def is_statistic(name: str) -> bool:
@@ -28,15 +90,20 @@ def is_statistic(name: str) -> bool:
     return _STATISTIC.search(name) is not None
 
 
-def find_lost_updates(lines: Sequence[ExecutedLine]) -> set[str]:
-    """Return the names that an actor read and then wrote, with another actor's write in between."""
+def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = ()) -> set[str]:
+    """Return the names that a call read and then wrote, with another actor's write in between.
+
+    For `mappings`, the call's first read counts, because storing an item reads the name again.
+    """
     lost: set[str] = set()
     is_stale: dict[str, dict[str, bool]] = {}
     for line in lines:
+        for readers in is_stale.values() if line.mark else ():
+            readers.pop(line.actor, None)
         for name, is_write in line.accesses:
             readers = is_stale.setdefault(name, {})
             if not is_write:
-                readers[line.actor] = False
+                readers[line.actor] = name in mappings and readers.get(line.actor, False)
                 continue
             if readers.pop(line.actor, False):
                 lost.add(name)
@@ -45,10 +112,10 @@ def find_lost_updates(lines: Sequence[ExecutedLine]) -> set[str]:
 
 
 def add_final_read(
-    program: Program, operations: Sequence[CallRecord], name: str, value: float
+    program: Program, operations: Sequence[CallRecord], name: str, final: FinalValue
 ) -> list[CallRecord]:
     """Return completed operations, followed by the first client's read of an attribute."""
     event, time = 2 * len(operations), max(one.end_time for one in operations)
-    read = CallRecord(0, len(program[0]), (name,), event, time, time, completed=event + 1, result=value)
-    read.outcome, read.outcome_text = take_snapshot(value), f"returned {value!r} after all calls"
+    read = CallRecord(0, len(program[0]), (name,), event, time, time, completed=event + 1)
+    read.outcome, read.outcome_text = final.snapshot, f"returned {final.text} after all calls"
     return [*operations, read]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import dis
 import inspect
 import re
@@ -15,8 +16,8 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.meanings import list_names
-from dscheck.testing.concurrency.object_graph import get_attributes
-from dscheck.testing.concurrency.operations import ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
+from dscheck.testing.concurrency.introspection import get_attributes
+from dscheck.testing.concurrency.operations import AWAIT, ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
 
 _OPERATORS: Final = (
     *("__getitem__", "__setitem__", "__delitem__", "__contains__", "__len__"),
@@ -26,6 +27,11 @@ _DISCLAIMER: Final = re.compile(r"not thread.?safe|unsafe|caller must|must hold|
 _CONSUMING_NAMES: Final = list_names(lambda one: one.takes_element) | {"get", "popitem", "wait", "recv"}
 """An `__iter__` that uses one of these may remove items or wait, and is then not one operation."""
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
+_STANDARD_METHODS: Final = (
+    ((threading.Condition, asyncio.Condition), ("acquire", "release", "locked")),
+    ((asyncio.Future,), ("set_result", "cancel", "cancelled", "done", "result", "exception")),
+)
+"""The methods of synchronisation classes that are instance attributes, or are written in C."""
 
 
 class Member(NamedTuple):
@@ -40,7 +46,7 @@ class Member(NamedTuple):
 
 
 def find_members(
-    instance: Any, methods: Sequence[str] = (), exclude: Sequence[str] = ()
+    instance: Any, methods: Sequence[str] = (), exclude: Sequence[str] = (), *, is_awaited: bool = False
 ) -> dict[str, Member]:
     """Return the members to use, by name.
 
@@ -49,11 +55,14 @@ def find_members(
         methods: The methods and attributes to use. The default is all public methods and properties, plus the
             public attributes if none of those returns a value.
         exclude: The names to leave out.
+        is_awaited: Whether awaiting the object is a call, and not a part of its creation.
 
     Raises:
         DscheckError: If there is nothing to call, or the object lacks one of the names.
     """
     public = dict(_iter_public_members(instance))
+    if is_awaited or asyncio.isfuture(instance):
+        public[AWAIT] = _describe(instance, AWAIT)
     implicit = dict(_iter_implicit_members(instance))
     public |= {name: one for name, one in implicit.items() if public and name not in methods}
     title = type(instance).__name__
@@ -92,6 +101,9 @@ def _iter_public_members(instance: Any, *, with_views: bool = True) -> Iterator[
     usable |= {name: one for name, one in attributes.items() if _is_decorated_function(one)}
     if inspect.isroutine(instance) or isinstance(instance, partial) or _is_decorated_function(instance):
         usable["__call__"] = instance
+    for classes, names in _STANDARD_METHODS:
+        if isinstance(instance, classes):
+            usable |= {name: getattr(instance, name) for name in names if hasattr(instance, name)}
     for name, definition in usable.items():
         if with_views and isinstance(definition, property) and (view := _find_view(instance, name)):
             is_async = any(member.is_async for member in view.values())
@@ -131,10 +143,11 @@ def _only_reads(iterate: Any) -> bool:
 
 
 def list_unused_members(instance: Any) -> list[str]:
-    """Return the iteration, in-place operators and setters in Python that are not used by default."""
+    """Return the iteration, `await`, in-place operators and setters that are not used by default."""
     cls = type(instance)
     operators = IN_PLACE_OPERATORS if hasattr(cls, "__next__") else ("__iter__", *IN_PLACE_OPERATORS)
     names = [name for name in operators if inspect.isfunction(getattr(cls, name, None))]
+    names += [AWAIT] if hasattr(cls, AWAIT) else []
     for name in dir(cls):
         definition = inspect.getattr_static(cls, name, None)
         if isinstance(definition, property) and definition.fset and name[0] != "_":
@@ -157,8 +170,8 @@ def _find_view(instance: Any, name: str) -> dict[str, Member]:
 
 
 def _describe(instance: Any, name: str) -> Member:
-    if name == ITERATE:
-        return Member(None)
+    if name in (ITERATE, AWAIT):
+        return Member(None, is_async=name == AWAIT)
     if name.endswith(SETTER):
         setter = getattr(getattr(type(instance), name.removesuffix(SETTER), None), "fset", None)
         if setter is None:

@@ -1,40 +1,64 @@
-"""Undoes a run's writes to the variables of modules and classes, so that every run is a first use."""
+"""Undoes a run's writes to variables of modules, classes and their objects, so each run is a first use."""
 
 from __future__ import annotations
 
 import atexit
 import logging
 import sys
+import threading
 from collections import deque
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
-from types import FrameType, ModuleType
+from enum import Enum
+from functools import cache, cached_property, partial
+from types import (
+    CellType,
+    FrameType,
+    FunctionType,
+    GetSetDescriptorType,
+    MemberDescriptorType,
+    ModuleType,
+    SimpleNamespace,
+)
 from typing import Any, Final, TypeVar
+
+from dscheck.testing.concurrency.introspection import get_attributes, is_under_test
+from dscheck.testing.concurrency.operations import Program
 
 _T = TypeVar("_T")
 
 _MISSING: Final = object()
 _CONTAINERS: Final = (dict, list, set, deque)
+_LRU_CACHE: Final = type(cache(bool))
+"""Its contents cannot be restored, so it is never cleared."""
+_MAX_DEPTH: Final = 2
+"""Attributes are watched up to this many objects away from a variable."""
+_MAX_PROGRAMS: Final = 100
+"""At the end, this many programs are repeated without undoing, and then only those with a new call."""
 _MAX_ITEMS: Final = 1_000
 """Of a larger container, only the length is watched."""
 
 
 class _Variable:
-    """A variable of a module or class, and its value before the run."""
+    """A variable or attribute that outlives a run, and its value before the run.
 
-    def __init__(self, owner: dict[str, Any] | type, name: str) -> None:
-        self._owner, self._name = owner, name
-        self._names = vars(owner) if isinstance(owner, type) else owner
-        self.label = f"{owner.__name__}.{name}" if isinstance(owner, type) else name
+    Args:
+        label: Its name in the account.
+        read: Returns its value, or _MISSING.
+        write: Assigns a value, or deletes it for _MISSING.
+    """
+
+    def __init__(self, label: str, read: Callable[[], Any], write: Callable[[Any], None]) -> None:
+        self.label, self._read, self._write = label, read, write
         self.save()
 
     def save(self) -> None:
-        self._value = self._names.get(self._name, _MISSING)
+        self._value = self._read()
         self._contents = _list_contents(self._value)
 
     @property
     def is_rebound(self) -> bool:
-        return self._names.get(self._name, _MISSING) is not self._value
+        return self._read() is not self._value
 
     @property
     def is_mutated(self) -> bool:
@@ -48,7 +72,7 @@ class _Variable:
 
     def undo(self) -> Callable[[], None]:
         """Take back a first use, and return the way to restore it."""
-        value, used = self._value, self._names.get(self._name, _MISSING)
+        value, used = self._value, self._read()
         contents = value.copy() if type(value) in _CONTAINERS else None
         if contents is not None:
             value.clear()
@@ -63,20 +87,62 @@ class _Variable:
         return redo
 
     def _assign(self, value: Any) -> None:
-        if self._names.get(self._name, _MISSING) is value:
-            return
-        if isinstance(self._owner, type) and value is _MISSING:
-            type.__delattr__(self._owner, self._name)
-        elif isinstance(self._owner, type):
-            type.__setattr__(self._owner, self._name, value)
-        elif value is _MISSING:
-            del self._owner[self._name]
-        else:
-            self._owner[self._name] = value
+        if self._read() is not value:
+            self._write(value)
+
+
+def _bind(owner: Any, name: str, label: str) -> _Variable:
+    """Return a variable of a namespace, a class, a cell or an object with slots, without running its code."""
+    if type(owner) is dict:
+        return _Variable(label, partial(owner.get, name, _MISSING), partial(_write_item, owner, name))
+    write = partial(_write_attribute, owner, name)
+    if issubclass(type(owner), type):
+        return _Variable(label, partial(vars(owner).get, name, _MISSING), write)
+    if type(owner) is CellType:
+        return _Variable(label, partial(_read_cell, owner), write)
+    return _Variable(label, lambda: get_attributes(owner).get(name, _MISSING), write)
+
+
+def _write_item(names: dict[str, Any], name: str, value: Any) -> None:
+    if value is _MISSING:
+        del names[name]
+    else:
+        names[name] = value
+
+
+def _write_attribute(owner: Any, name: str, value: Any) -> None:
+    base: Any = type if issubclass(type(owner), type) else object
+    if value is _MISSING:
+        base.__delattr__(owner, name)
+    else:
+        base.__setattr__(owner, name, value)
+
+
+def _read_cell(cell: CellType) -> Any:
+    with suppress(ValueError):  # it is empty
+        return cell.cell_contents
+    return _MISSING
+
+
+def _iter_attributes(value: Any) -> Iterator[tuple[Any, str, Any]]:
+    """Yield the owner, name and value of an object's attributes, and of those that a first use may add."""
+    definitions = {name: one for base in type(value).__mro__[::-1] for name, one in vars(base).items()}
+    lazy = {
+        name: _MISSING
+        for name, one in definitions.items()
+        if one is None or one is False or type(one) in (cached_property, MemberDescriptorType)
+    }
+    for name, item in (lazy | get_attributes(value)).items():
+        if type(definitions.get(name)) is MemberDescriptorType:
+            yield value, name, item
+        elif type(definitions.get("__dict__")) in (GetSetDescriptorType, MemberDescriptorType):
+            yield object.__getattribute__(value, "__dict__"), name, item
 
 
 def _list_contents(value: Any) -> list[int] | None:
-    """Return the identities of a container's items, or None for another value."""
+    """Return the identities of a container's items, the size of an `lru_cache`, or None for another value."""
+    if type(value) is _LRU_CACHE:
+        return [value.cache_info().currsize]
     if type(value) not in _CONTAINERS:
         return None
     if len(value) > _MAX_ITEMS:
@@ -105,6 +171,11 @@ class ModuleState:
         """A `__del__` may run long after its run, and rely on what that wrote."""
         self._last_undo: list[tuple[str, Callable[[], None]]] = []
         self._variables: dict[tuple[int, str], _Variable] = {}
+        self._programs: dict[bool, dict[str, Program]] = {False: {}, True: {}}
+        """For threads and for tasks, some of the programs whose first uses were undone, by their text."""
+        self._calls: set[str] = set()
+        """The text of each call in those programs."""
+        self._is_undoing = True
 
     def watch(self, frame: FrameType, written: Container[str]) -> None:
         """Watch the variables that a function names, before it runs for the first time."""
@@ -119,10 +190,43 @@ class ModuleState:
         for owner in (names, *owned):
             for name in code.co_names:
                 value = (owner if isinstance(owner, dict) else vars(owner)).get(name, _MISSING)
-                is_constant = value is _MISSING or callable(value) or type(value) is ModuleType
-                is_variable = (name in written or not is_constant) and not name.startswith("__")
-                if is_variable and (id(owner), name) not in self._variables:
-                    self._variables[id(owner), name] = _Variable(owner, name)
+                if name in written or value is not _MISSING:
+                    label = name if isinstance(owner, dict) else f"{owner.__name__}.{name}"
+                    self._watch_variable(owner, name, label, value, is_written=name in written)
+
+    def _watch_variable(
+        self, owner: Any, name: str, label: str, value: Any, depth: int = 0, *, is_written: bool = False
+    ) -> None:
+        """Watch a variable unless it holds only code, and the variables inside its value."""
+        if (id(owner), name) in self._variables or name.startswith("__"):
+            return
+        cls = type(value)
+        is_cache = cls is _LRU_CACHE and type(owner) is dict and is_under_test(value)
+        if is_written or is_cache or not (callable(value) or cls is ModuleType):
+            self._variables[id(owner), name] = _bind(owner, name, label)
+        if depth == _MAX_DEPTH or issubclass(cls, type | ModuleType | Enum):
+            return
+        if cls is FunctionType and is_under_test(value):
+            for inner, cell in zip(value.__code__.co_freevars, value.__closure__ or (), strict=True):
+                self._watch_variable(cell, "cell_contents", f"{label}.{inner}", _read_cell(cell), depth + 1)
+        elif cls is SimpleNamespace or (is_under_test(cls) and not issubclass(cls, threading.local)):
+            self._has_finalizers |= hasattr(cls, "__del__")
+            for holder, inner, item in _iter_attributes(value):
+                self._watch_variable(holder, inner, f"{label}.{inner}", item, depth + 1)
+
+    def note_program(self, program: Program, are_tasks: bool) -> None:
+        """Keep the program of the latest run for `stop_undoing`, if its first uses were undone."""
+        if self._last_undo:
+            programs = self._programs[are_tasks]
+            calls = {repr(call) for client in program for call in client}
+            if len(programs) < _MAX_PROGRAMS or not calls <= self._calls:
+                programs[repr(program)] = program
+                self._calls |= calls
+
+    def stop_undoing(self) -> dict[bool, list[Program]]:
+        """Keep all later changes. Return the programs that repeat the first uses, by `are_tasks`."""
+        self._is_undoing = False
+        return {are_tasks: list(programs.values()) for are_tasks, programs in self._programs.items()}
 
     def save(self) -> None:
         """Take the current values as those to return to."""
@@ -137,7 +241,8 @@ class ModuleState:
         try:
             yield
         finally:
-            changed = [one for one in self._variables.values() if one.is_rebound or one.is_mutated]
+            watched = self._variables.values() if self._is_undoing else ()
+            changed = [one for one in watched if one.is_rebound or one.is_mutated]
             labels = {one.label for one in changed}
             is_safe = process == _measure_process() and not labels & self.kept
             if is_safe and not self._has_finalizers and all(one.is_first_use for one in changed):

@@ -7,14 +7,13 @@ import logging
 import sys
 from collections import deque
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import islice
-from types import FunctionType, MemberDescriptorType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any, Final
 
+from dscheck.testing.concurrency.introspection import TEST_TOOLS
 from dscheck.testing.concurrency.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling_points import TEST_TOOLS
 
 _MAX_OBJECTS: Final = 5_000
 _ASYNC_PACKAGES: Final = frozenset({"asyncio", "_asyncio", "anyio"})
@@ -49,20 +48,6 @@ def analyze(instance: object) -> Composition:
         has_asyncio_parts=any(name.partition(".")[0] in _ASYNC_PACKAGES for name in modules)
         or any(cls.__name__ == "ScheduledLoop" for cls in classes),
     )
-
-
-def get_attributes(value: object) -> dict[str, Any]:
-    """Return the instance attributes and slots of an object, without running any of its code."""
-    attributes: dict[str, Any] = {}
-    with suppress(AttributeError, TypeError, ValueError):
-        if not isinstance(vars(type(value)).get("__dict__"), property):
-            attributes |= object.__getattribute__(value, "__dict__")
-    for base in type(value).__mro__:
-        for name, slot in vars(base).items() if "__slots__" in vars(base) else ():
-            if type(slot) is MemberDescriptorType:
-                with suppress(AttributeError):
-                    attributes[name] = slot.__get__(value)
-    return attributes
 
 
 def iter_parts(instance: object) -> Iterator[object]:

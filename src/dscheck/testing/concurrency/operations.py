@@ -7,7 +7,7 @@ from copy import deepcopy
 from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
 from math import isnan
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from weakref import ReferenceType
 
 MethodCall = tuple[Any, ...]
@@ -41,6 +41,8 @@ EXIT: Final = "__exit__"
 """The call that leaves the context manager which the client's previous call has entered."""
 ITERATE: Final = "__iter__.run"
 """The call that iterates over the object without comparing the items, which may be weakly consistent."""
+AWAIT: Final = "__await__"
+"""The call that awaits the object itself."""
 IN_PLACE_OPERATORS: Final = ("__iadd__", "__isub__", "__imul__", "__ior__", "__iand__", "__ixor__")
 SETTER: Final = ".setter"
 """The suffix of a call that assigns to a property, as in `("start.setter", 1)`."""
@@ -123,6 +125,8 @@ def format_call(call: MethodCall) -> str:
             return f"del [{key}]"
         case "__contains__", [item]:
             return f"{item} in obj"
+        case "__await__", []:
+            return "await obj"
         case "__len__", []:
             return "len(obj)"
         case "__iter__.run", []:
@@ -142,6 +146,14 @@ class Opaque:
     """A snapshot of its public data, if only the caller has it. See `result_contents`."""
 
 
+class Field(NamedTuple):
+    """The snapshot of an attribute of a result."""
+
+    name: str
+    """Such as `Statistics.waits`."""
+    value: Any
+
+
 def take_snapshot(value: Any) -> Any:
     """Return an immutable, comparable copy of a value. It includes types, so that True differs from 1."""
     cls, name = type(value), _name_class(value)
@@ -149,12 +161,12 @@ def take_snapshot(value: Any) -> Any:
         return name, frozenset((take_snapshot(key), take_snapshot(item)) for key, item in value.items())
     if isinstance(value, Set):
         return name, frozenset(map(take_snapshot, value))
+    if isinstance(value, tuple) and hasattr(cls, "_asdict") and hasattr(cls, "_field_defaults"):
+        return name, _snapshot_fields(value, cls._fields)
     if isinstance(value, Sequence) and not isinstance(value, str | bytes):
         return name, tuple(map(take_snapshot, value))
     if is_dataclass(cls) and _defines_equality(cls):
-        return name, tuple(
-            take_snapshot(getattr(value, field.name)) for field in fields(value) if field.compare
-        )
+        return name, _snapshot_fields(value, [field.name for field in fields(value) if field.compare])
     if callable(value) and hasattr(
         value, "__qualname__"
     ):  # a function, method or class, which may be new in each call
@@ -168,6 +180,11 @@ def take_snapshot(value: Any) -> Any:
     if not _defines_equality(cls) and not isinstance(value, Enum):
         return Opaque(value)
     return name, value if isinstance(value, Hashable) else deepcopy(value)
+
+
+def _snapshot_fields(value: object, names: Sequence[str]) -> tuple[Field, ...]:
+    owner = type(value).__name__
+    return tuple(Field(f"{owner}.{name}", take_snapshot(getattr(value, name))) for name in names)
 
 
 def _name_class(value: object) -> str:

@@ -20,7 +20,9 @@ from dscheck.histories.parameters import Parameters
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.specification import Specification
+from dscheck.testing.concurrency.cancelling_calls import excuse_cancelled_calls, has_raised_cancellation
 from dscheck.testing.concurrency.execution import Order, RecordedCalls, Subject
+from dscheck.testing.concurrency.final_state import find_lost_updates, is_statistic
 from dscheck.testing.concurrency.linearization import Criterion, OrderSearch, reproduces
 from dscheck.testing.concurrency.operations import (
     ENTER,
@@ -34,7 +36,13 @@ from dscheck.testing.concurrency.operations import (
 )
 from dscheck.testing.concurrency.own_errors import find_error_of_race
 from dscheck.testing.concurrency.reporting import format_sequential_results
+from dscheck.testing.concurrency.result_fields import (
+    VolatileFieldsFound,
+    find_volatile_fields,
+    relax_wait_statistics,
+)
 from dscheck.testing.concurrency.schedules import Choices, Schedule
+from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 from dscheck.testing.concurrency.waiting import SearchLimitError, WaitingSearch
 
 
@@ -83,7 +91,7 @@ class SequentialOracle:
         if not isinstance(operations, RecordedCalls):
             return self._check_results(operations)
         if operations.early_timeout is not None:
-            return self._check_progress(operations)
+            return self._check_progress(operations) or self._check_ignored_timeout(operations)
         if violation := self._check_results(operations):
             return violation
         if error := find_error_of_race(self._subject, self._program, self._level, operations):
@@ -126,30 +134,71 @@ class SequentialOracle:
         )
         return self._build_violation(operations, [text])
 
+    def _check_ignored_timeout(self, operations: RecordedCalls) -> Violation | None:
+        """Check the results of a run in which a call went on after an early timeout, as if it had the lock.
+
+        The signs are a result that the call also has in a sequential run, and a lost update.
+        """
+        call = operations.timed_out_early
+        if not call or call.result is None or call.result is False or self._subject.own_work.total():
+            return None
+        if any(one.completed is None or one.was_cancelled for one in operations):
+            return None
+        search = OrderSearch(operations, self._level, self._replay)
+        replayed = (one for dead_end in search.dead_ends for one in dead_end if one.call[0] == call.call[0])
+        if search.order is not None or not any(
+            one.end_time == one.start_time and are_equivalent([one.outcome], [call.outcome])
+            for one in replayed
+        ):
+            return None
+        if all(map(is_statistic, find_lost_updates(self._trace(operations)))):
+            return None
+        text = f"A timeout of {format_call(call.call)} expired while other clients could run, but it went on."
+        return self._build_violation(operations, [text, "", *format_sequential_results(search.dead_ends)])
+
+    def _trace(self, operations: RecordedCalls) -> list[ExecutedLine]:
+        """Repeat a run, and return its lines."""
+        lines: list[ExecutedLine] = []
+        self._subject.run_concurrently(self._program, Choices(operations.choices.schedule), lines)
+        return lines
+
     def _check_results(self, operations: Sequence[CallRecord]) -> Violation | None:
-        subject, level = self._subject, self._level
-        search = OrderSearch(operations, level, self._replay)
+        search = OrderSearch(operations, self._level, self._replay)
         if search.order is not None:
             return None
+        relaxed, statistics = relax_wait_statistics(operations)
+        assumptions = {f"{name} measures waiting, and may exceed its sequential value" for name in statistics}
+        if isinstance(operations, RecordedCalls) and any(map(has_raised_cancellation, operations)):
+            relaxed, cancellers = excuse_cancelled_calls(relaxed, self._trace(operations))
+            assumptions |= {f"{name} is meant to cancel other calls" for name in cancellers}
+        if assumptions:
+            search = OrderSearch(relaxed, self._level, self._replay)
+        if search.order is not None or self._has_other_reference(relaxed):
+            self._subject.assumptions |= assumptions
+            return None
+        for dead_end in search.dead_ends:
+            require_deterministic(dead_end, self._subject.run_sequentially(self._program, dead_end))
+        return self._build_violation(operations, format_sequential_results(search.dead_ends))
+
+    def _has_other_reference(self, operations: Sequence[CallRecord]) -> bool:
+        """Return whether the object's own work or waiting calls explain the results, or may do so."""
+        subject, level = self._subject, self._level
         if subject.own_work.total():
             for only_delays in (True, False):  # delays alone explain most results, and are far fewer
                 self._remaining_variants = _MAX_VARIANTS
                 replay = partial(self._replay_variants, only_delays=only_delays)
                 if OrderSearch(operations, level, replay).order is not None:
-                    return None
+                    return True
             if self._remaining_variants < 0:
                 self.undecided += 1
-                return None
+                return True
         if subject.has_waited or any(call.was_cancelled or call.completed is None for call in operations):
             try:
-                if self._waiting.explains(operations):
-                    return None
+                return self._waiting.explains(operations)
             except SearchLimitError:
                 self.undecided += 1
-                return None
-        for dead_end in search.dead_ends:
-            require_deterministic(dead_end, subject.run_sequentially(self._program, dead_end))
-        return self._build_violation(operations, format_sequential_results(search.dead_ends))
+                return True
+        return False
 
     def _replay(self, order: Order, remaining: Order) -> Sequence[CallRecord]:
         """Replay an order in which the object's own work settles before each call."""
@@ -196,9 +245,14 @@ def _get_key(order: Order) -> _OrderKey:
 
 
 def require_deterministic(original: Sequence[CallRecord], repeated: Sequence[CallRecord]) -> None:
-    """Raise NondeterminismError if repeating the same calls gave different results."""
+    """Raise NondeterminismError if repeating the same calls gave different results.
+
+    Raise VolatileFieldsFound instead if they differ in fields that need not be compared.
+    """
     outcomes = [[operation.outcome for operation in run] for run in (original, repeated)]
     if not are_equivalent(*outcomes):
+        if volatile := set().union(*map(find_volatile_fields, *outcomes)):
+            raise VolatileFieldsFound(*volatile)
         differences = (
             index
             for index in range(min(map(len, outcomes)))

@@ -9,14 +9,14 @@ import queue
 import sys
 import threading
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import date, datetime
 from functools import partial
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.object_graph import get_attributes
+from dscheck.testing.concurrency.introspection import get_attributes
 from dscheck.testing.concurrency.own_threads import METHOD_PATCHES
 from dscheck.testing.concurrency.patched_clocks import build_function_patches, patch_datetime
 from dscheck.testing.concurrency.patched_locks import PatchedLock, PatchedRLock, wrap_existing_lock
@@ -24,10 +24,14 @@ from dscheck.testing.concurrency.scheduling_points import is_library_file
 from dscheck.testing.concurrency.tasks import create_event_loop
 
 _Setter = Callable[[str, Any], None]
+_Bindings = tuple[_Setter, Iterable[tuple[str, Any]]]
+_MUTABLE_CONTAINERS: Final = (dict, list, deque, set)
+_CONTAINERS: Final = (*_MUTABLE_CONTAINERS, tuple, frozenset)
+_ATOMS: Final = (str, int, float, bool, bytes, type(None))
 _MAX_OBJECT_DEPTH: Final = 3
 """Locks are found up to this many attributes away from a module or class."""
 _MAX_CONTAINER_SIZE: Final = 1_024
-"""A larger list or dictionary is not searched for locks."""
+"""A larger container is not searched for locks."""
 
 
 class Patcher:
@@ -87,9 +91,12 @@ class Patcher:
 
     def _find_replacement(self, value: Any) -> Any:
         cls = type(value)
-        if cls is tuple and len(value) < 100:  # such as the defaults of a function
-            items = tuple(map(self._find_replacement, value))
-            return items if any(new is not old for new, old in zip(items, value, strict=True)) else value
+        is_record = issubclass(cls, tuple) and hasattr(cls, "_make")
+        if (cls in (tuple, frozenset) or is_record) and len(value) <= _MAX_CONTAINER_SIZE:
+            items = list(map(self._find_replacement, value))
+            if all(new is old for new, old in zip(items, value, strict=True)):
+                return value
+            return tuple.__new__(cls, items) if is_record else cls(items)
         if cls is staticmethod and id(value.__func__) in self._replacements:
             return staticmethod(self._replacements[id(value.__func__)])
         if cls is BuiltinFunctionType and (value.__self__ is datetime or value.__self__ is date):
@@ -122,10 +129,27 @@ def patch_primitives(namespace: dict[str, Any]) -> Iterator[Patcher]:
         yield patcher
 
 
-def _set_item(container: Any, key: Any, value: Any) -> None:
+def _bind_items(container: Any, base: Any) -> tuple[_Setter, list[tuple[Any, Any]]]:
+    """Return a setter and the items of a mutable container, without running the code of a subclass."""
+    if base is set:
+        members = dict(enumerate(set.__iter__(container)))
+        return partial(_set_member, container, members), list(members.items())
+    items = dict.items(container) if base is dict else enumerate(base.__iter__(container))
+    return partial(_set_item, base, container), list(items)
+
+
+def _set_item(base: Any, container: Any, key: Any, value: Any) -> None:
     """Replace an item, unless the code under test has removed it."""
-    if key in (container if type(container) is dict else range(len(container))):
-        container[key] = value
+    if dict.__contains__(container, key) if base is dict else key < base.__len__(container):
+        base.__setitem__(container, key, value)
+
+
+def _set_member(container: set[Any], members: dict[int, Any], position: Any, value: Any) -> None:
+    """Replace a member of a set, unless the code under test has removed it."""
+    if set.__contains__(container, members[position]):
+        set.remove(container, members[position])
+        set.add(container, value)
+    members[position] = value
 
 
 def _iter_namespaces(modules: Iterable[str]) -> Iterator[dict[str, Any]]:
@@ -136,9 +160,24 @@ def _iter_namespaces(modules: Iterable[str]) -> Iterator[dict[str, Any]]:
             yield object.__getattribute__(module, "__dict__")  # does not load a lazy module
 
 
-def _iter_bindings(
-    names: dict[str, Any], visited: dict[int, object]
-) -> Iterator[tuple[_Setter, Iterable[tuple[str, Any]]]]:
+def _iter_data_bindings(value: Any) -> Generator[_Bindings, None, list[Any]]:
+    """Yield the attributes and the items of an object, each group with a setter. Return their values."""
+    cls, inner = type(value), list[Any]()
+    if cls.__module__ != "builtins":
+        attributes = get_attributes(value)
+        inner += attributes.values()
+        yield partial(object.__setattr__, value), attributes.items()
+    base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
+    if base is None or base.__len__(value) > _MAX_CONTAINER_SIZE:
+        return inner
+    if base not in _MUTABLE_CONTAINERS:  # it is replaced as a whole
+        return [*inner, *base.__iter__(value)]
+    setter, items = _bind_items(value, base)
+    yield setter, items
+    return [*inner, *(item for _, item in items)]
+
+
+def _iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterator[_Bindings]:
     """Yield the bindings of a module and inside its classes, objects and functions, each group with a setter.
 
     For example, a decorator's closure may hold a lock, and a dataclass holds its default factories.
@@ -151,7 +190,11 @@ def _iter_bindings(
     while pending:
         value, depth = pending.popleft()
         cls = type(value)
-        if id(value) in visited or str(cls.__module__).startswith(("dscheck.", "hypothesis.", "_pytest.")):
+        if (
+            cls in _ATOMS
+            or id(value) in visited
+            or str(cls.__module__).startswith(("dscheck.", "hypothesis.", "_pytest."))
+        ):
             continue
         inner: Iterable[Any] = ()
         if issubclass(cls, type):
@@ -167,17 +210,10 @@ def _iter_bindings(
                 with suppress(ValueError):  # an empty cell
                     pending.append((cell.cell_contents, depth))
                     yield partial(setattr, cell), [("cell_contents", cell.cell_contents)]
-        elif cls in (list, dict, tuple) and len(value) <= _MAX_CONTAINER_SIZE and depth < _MAX_OBJECT_DEPTH:
-            items = list(value.items() if cls is dict else enumerate(value))
-            inner, depth = [item for _, item in items], depth + 1
-            if cls is not tuple:  # a tuple is replaced as a whole
-                yield partial(_set_item, value), items
         elif cls in (property, staticmethod, classmethod):
             inner = [value.fget if cls is property else value.__func__]
-        elif cls.__module__ != "builtins" and not issubclass(cls, ModuleType) and depth < _MAX_OBJECT_DEPTH:
-            attributes = get_attributes(value)
-            inner, depth = attributes.values(), depth + 1
-            yield partial(object.__setattr__, value), attributes.items()
+        elif not issubclass(cls, ModuleType) and depth < _MAX_OBJECT_DEPTH:
+            inner, depth = (yield from _iter_data_bindings(value)), depth + 1
         else:
             continue
         visited[id(value)] = value

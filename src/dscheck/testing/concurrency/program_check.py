@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final
 
@@ -11,10 +11,16 @@ from dscheck.common.formatting import plural
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.final_state import add_final_read, find_lost_updates, is_statistic
+from dscheck.testing.concurrency.final_state import (
+    FinalValue,
+    add_final_read,
+    find_lost_updates,
+    is_statistic,
+)
 from dscheck.testing.concurrency.linearization import Criterion
 from dscheck.testing.concurrency.operations import CallRecord, Program, are_equivalent
 from dscheck.testing.concurrency.oracles import (
+    NondeterminismError,
     Oracle,
     SequentialOracle,
     Violation,
@@ -80,8 +86,8 @@ class ProgramChecker:
         """A remark for the reports of failures."""
         self._name, self._subject, self._level = name, subject, level
         self._create_specification_oracle = create_specification_oracle
-        self._final_states: list[dict[str, float]] = []
-        """The public numbers that the runs of the current program have ended with."""
+        self._final_states: list[dict[str, FinalValue]] = []
+        """The public data that the runs of the current program have ended with."""
         self._endless_members: set[str] = set()
         """The members that have been seen to poll without end."""
 
@@ -137,14 +143,14 @@ class ProgramChecker:
         self, program: Program, oracle: Oracle, choices: Choices, operations: Sequence[CallRecord]
     ) -> None:
         """Count the latest run, and raise ProgramFailed if it is a violation."""
-        counts = self._subject.final_counts
+        values = self._subject.final_values
         self.statistics.add(operations)
         if self._create_specification_oracle:
             self._subject.work.seconds += _SPECIFICATION_SECONDS
         if violation := oracle(operations):
             self._confirm(program, choices.schedule, operations, violation)
-        elif counts not in self._final_states:
-            self._final_states.append(counts)
+        elif values not in self._final_states:
+            self._final_states.append(values)
             if len(self._final_states) > 1:
                 self._check_final_state(program, choices.schedule, oracle)
 
@@ -153,22 +159,21 @@ class ProgramChecker:
         self.statistics.undecided += getattr(oracle, "undecided", 0)
 
     def _check_final_state(self, program: Program, schedule: Schedule, oracle: Oracle) -> None:
-        """Raise ProgramFailed if a schedule loses an update of a public number."""
+        """Raise ProgramFailed if a schedule loses an update of a public attribute."""
         subject = self._subject
         if subject.ignored_attributes is None or subject.own_work.total():
             return
         lines: list[ExecutedLine] = []
         operations = subject.run_concurrently(program, Choices(schedule), lines)
-        counts = subject.final_counts
+        values = subject.final_values
         if subject.was_hurried or any(one.completed is None or one.was_cancelled for one in operations):
             return
-        for name in sorted(
-            find_lost_updates(lines).intersection(counts).difference(subject.ignored_attributes)
-        ):
-            extended = add_final_read(program, operations, name, counts[name])
+        lost = find_lost_updates(lines, [name for name, value in values.items() if value.is_mapping])
+        for name in sorted(lost.intersection(values).difference(subject.ignored_attributes)):
+            extended = add_final_read(program, operations, name, values[name])
             if is_statistic(name):
                 self.inexact_statistics.add(name)
-            elif violation := oracle(extended):
+            elif violation := _check_if_repeatable(oracle, extended):
                 interleaving = format_interleaving(lines)
                 report = format_report(
                     self._name, self._level, program, extended, interleaving, violation.explanation
@@ -228,6 +233,13 @@ class ProgramChecker:
         if self._create_specification_oracle:
             return self._create_specification_oracle()
         return SequentialOracle(self._subject, program, self._level)
+
+
+def _check_if_repeatable(oracle: Oracle, operations: Sequence[CallRecord]) -> Violation | None:
+    """Check calls that end with the read of an attribute, which may hold random names or addresses."""
+    with suppress(NondeterminismError):
+        return oracle(operations)
+    return None
 
 
 def _seed(program: Program) -> str:

@@ -52,7 +52,7 @@ _SMALL_DOMAINS: Final[dict[Any, SearchStrategy[Any]]] = {
 _UNTYPED_VALUES: Final = _SMALL_DOMAINS[int]
 """For parameters without a usable annotation."""
 _FUNCTION_NAMES: Final = frozenset(
-    {"f", "fn", "func", "function", "callback", "factory", "loader", "creator"}
+    {"f", "fn", "func", "function", "callback", "factory", "loader", "creator", "predicate"}
 )
 """A parameter with such a name and no annotation gets a function."""
 _MAX_NESTING: Final = 3

@@ -7,13 +7,17 @@ import reprlib
 import sys
 from typing import Any, Final
 
-from dscheck.testing.concurrency.object_graph import get_attributes, iter_parts
-from dscheck.testing.concurrency.operations import Opaque, take_snapshot
+from dscheck.testing.concurrency.introspection import get_attributes
+from dscheck.testing.concurrency.object_graph import iter_parts
+from dscheck.testing.concurrency.operations import Field, Opaque, take_snapshot
 
 _VOLATILE_WORD: Final = re.compile(
-    "id|ident|uuid|uid|guid|token|nonce|seq|serial|time|timestamp|ts|at|date|created|started|elapsed|"
-    "duration|latency|ms|ns|cache|cached|hit|thread|pid|worker|owner|attempts|retries"
+    "time|timestamp|ts|at|date|created|started|elapsed|duration|latency|ms|ns|"
+    "cache|cached|hit|thread|worker|owner|attempts|retries"
 )
+"""Such fields may rightly depend on how calls overlap, which no sequential run can show."""
+_ID_WORDS: Final = frozenset({"id", "ident", "uuid", "uid", "guid", "token", "nonce", "seq", "serial"})
+"""Such fields are compared up to a renaming, so only duplicates matter."""
 _VOLATILE_TEXT: Final = re.compile(r"\d{4}|[0-9a-f]{8}|\d:\d\d|Thread|Task-")
 """Addresses, random names, times of day and the names of threads."""
 _MAX_NUMBER: Final = 10_000
@@ -45,8 +49,16 @@ def _read(value: Any, shared: set[int], depth: int) -> Opaque:
         contents = tuple(_read(item, shared, depth - 1) for item in value)
     elif str(cls.__module__).partition(".")[0] not in sys.stdlib_module_names:
         fields = sorted(one for one in get_attributes(value).items() if _is_data(cls, one[0]))
-        contents = tuple((name, _read(item, shared, depth - 1)) for name, item in fields)
+        contents = tuple(_read_field(cls, name, item, shared, depth - 1) for name, item in fields)
     return Opaque(object(), contents)
+
+
+def _read_field(cls: type, name: str, value: Any, shared: set[int], depth: int) -> Field:
+    label, wrapper = f"{cls.__name__}.{name}", _read(value, shared, depth)
+    if _ID_WORDS.isdisjoint(name.lower().split("_")):
+        return Field(label, wrapper)
+    is_plain = type(value) in (int, str, bytes) and wrapper.contents is not None
+    return Field(label, Opaque(object(), Opaque(sys.intern(f"{label}={value!r}")) if is_plain else None))
 
 
 def format_contents(value: object) -> str:

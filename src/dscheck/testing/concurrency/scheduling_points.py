@@ -9,11 +9,10 @@ from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.user_frames import library_folders
+from dscheck.testing.concurrency.introspection import TEST_TOOLS
 from dscheck.testing.concurrency.module_state import ModuleState
 from dscheck.testing.concurrency.mutations import find_mutations
 
-TEST_TOOLS: Final = frozenset({"dscheck", "hypothesis", "pytest", "_pytest", "pluggy", "coverage"})
-"""The packages that are never traced."""
 _LIBRARY_PREFIXES: Final = (*library_folders(), "<frozen")
 
 _LOCAL_OPCODES: Final = frozenset(
@@ -34,6 +33,11 @@ _REFLECTIVE_NAMES: Final = {"setattr", "delattr", "vars", "globals", "__dict__",
 """Code that uses these can write attributes and globals without a visible store instruction."""
 _SUBCLASS_CHECKS: Final = {"__subclasshook__", "_check_methods"}
 """`isinstance` runs these once in a process, so tracing them would make a test depend on earlier ones."""
+ATOMIC_FUNCTIONS: Final = frozenset(
+    {"_find_and_load", *(f"_PySimpleQueue.{name}" for name in ("put", "get", "empty", "qsize"))}
+)
+"""A call of these is one step with all that it calls. An import holds a real lock, and happens only once.
+The Python version of `SimpleQueue` stands in for the one in C."""
 
 
 def is_library_file(file: str) -> bool:
@@ -114,7 +118,8 @@ class TraceScope:
         code = frame.f_code
         if (entry := self._cache.get(id(code))) is None:
             module = str(frame.f_globals.get("__name__"))
-            is_traced = code.co_name not in _SUBCLASS_CHECKS and self._admit(module, code.co_filename)
+            is_atomic = code.co_name in _SUBCLASS_CHECKS or code.co_qualname in ATOMIC_FUNCTIONS
+            is_traced = not is_atomic and self._admit(module, code.co_filename)
             entry = self._cache[id(code)] = (SchedulingPoints(code) if is_traced else None, code)
             package = str(frame.f_globals.get("__name__")).partition(".")[0]
             if entry[0] and package not in sys.stdlib_module_names:

@@ -14,7 +14,7 @@ from itertools import islice
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any, Final, NamedTuple
 
-from dscheck.testing.concurrency.object_graph import get_attributes
+from dscheck.testing.concurrency.introspection import get_attributes
 from dscheck.testing.concurrency.patched_locks import PatchedLock
 from dscheck.testing.concurrency.scheduling_points import TraceScope
 

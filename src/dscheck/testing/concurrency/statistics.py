@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
+from textwrap import shorten
 from typing import NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
@@ -143,7 +144,7 @@ class CallStatistics:
         for name in members:
             count = self._calls[name]
             if name in errors:
-                yield Omission(f"method {name}", count, f"it always raised {type(errors[name]).__name__}")
+                yield Omission(f"method {name}", count, f"it always raised {_describe(errors[name])}")
             elif count == self._blocked[name]:
                 yield Omission(
                     f"method {name}", count, "it never returned" if count else "it was never called"
@@ -152,6 +153,13 @@ class CallStatistics:
             reason = "waiting calls, or the object's threads or tasks, have too many orders to compare"
             is_much = self.undecided * 10 > self.schedules
             yield Omission(f"{self.undecided:,} schedules", self.undecided, reason, "set calls=2", is_much)
+
+
+def _describe(error: BaseException) -> str:
+    """Return the class of an error, and its message if that may show a mistake in the code or the test."""
+    name = type(error).__name__
+    is_mistake = isinstance(error, NameError | AttributeError | TypeError | ImportError)
+    return f"{name}: {shorten(str(error), 120)}" if is_mistake else name
 
 
 def _is_inside(call: CallRecord, exit_call: CallRecord, operations: Sequence[CallRecord]) -> bool:

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.testing.concurrency.schedules import EVENT, SLEEPER, Choices
-from dscheck.testing.concurrency.scheduling_points import ExecutedLine, TraceScope
+from dscheck.testing.concurrency.scheduling_points import ATOMIC_FUNCTIONS, ExecutedLine, TraceScope
 from dscheck.testing.concurrency.thread_pool import PooledThread
 from dscheck.testing.concurrency.virtual_time import VirtualClock
 
@@ -77,7 +77,7 @@ class ScheduledThread:
         self._resumed_line: ExecutedLine | None = None
         self.is_preemptible = True
         """False while it is traced only to log its lines."""
-        self._is_importing = False
+        self._is_in_atomic_call = False
         if body is None:
             self.ident, self.gate = get_ident(), allocate_lock()
             self.gate.acquire()
@@ -129,15 +129,15 @@ class ScheduledThread:
         """Return the trace function for a new frame, or None if it is not under test. See `sys.settrace`."""
         del event, argument
         scheduler, code = self.scheduler, frame.f_code
-        if self._is_importing:
+        if self._is_in_atomic_call:
             return None
         points = scheduler.scope.get_points(frame)
         if points is None:
-            if code.co_name == "_find_and_load":  # an import holds a real lock, and happens only once
-                self._is_importing = True
-                return self._trace_import
             if scheduler.is_sequential and self.is_own and code in _QUEUE_READS:
                 scheduler.schedule_next(self)
+            if code.co_qualname in ATOMIC_FUNCTIONS:
+                self._is_in_atomic_call = True
+                return self._trace_atomic_call
             return None
         steps, reads, writes = points.unconditional, points.reads, points.writes
         written, lines = scheduler.scope.written_names, scheduler.lines
@@ -169,9 +169,9 @@ class ScheduledThread:
         frame.f_trace_opcodes, frame.f_trace_lines = True, lines is not None
         return trace_step
 
-    def _trace_import(self, frame: FrameType, event: str, _: Any) -> Any:
-        self._is_importing = event != "return"
-        return self._trace_import
+    def _trace_atomic_call(self, frame: FrameType, event: str, _: Any) -> Any:
+        self._is_in_atomic_call = event != "return"
+        return self._trace_atomic_call
 
     def _log_line(self, frame: FrameType, lines: list[ExecutedLine]) -> ExecutedLine:
         line = ExecutedLine(current_actor.get() or "own task", frame.f_code.co_filename, frame.f_lineno or 0)

@@ -24,11 +24,13 @@ from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.linearization import Criterion
 from dscheck.testing.concurrency.members import find_members, has_assertions, has_member, list_unused_members
 from dscheck.testing.concurrency.object_graph import analyze
-from dscheck.testing.concurrency.operations import ENTER, ITERATE, Program
+from dscheck.testing.concurrency.operations import AWAIT, ENTER, ITERATE, Program
 from dscheck.testing.concurrency.oracles import NondeterminismError, create_specification_oracle
 from dscheck.testing.concurrency.patching import patch_primitives
 from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed
 from dscheck.testing.concurrency.programs import CallStrategies, build_program_strategy
+from dscheck.testing.concurrency.result_fields import VolatileFieldsFound
+from dscheck.testing.concurrency.schedules import Choices
 from dscheck.testing.concurrency.scheduling_points import TraceScope
 from dscheck.testing.concurrency.statistics import Coverage
 from dscheck.testing.vacuity import require_nonvacuous
@@ -171,7 +173,7 @@ class _TestRunner:
         )
         for module in options["trace"]:
             subject.scope.include(_import_traced(module))
-        first = subject.create_instance()
+        first = subject.create_first_instance()
         self._name = getattr(first, "__name__", "") if inspect.isroutine(first) else type(first).__name__
         if first is None:
             raise DscheckError(f"{test.__name__} returned None: return the object that the clients share")
@@ -197,7 +199,9 @@ class _TestRunner:
         self._instance, self._composition = instance, analyze(instance)
         for module in self._composition.standard_modules:
             subject.scope.include(module)
-        self._members = find_members(instance, options["methods"], options["exclude"])
+        self._members = find_members(
+            instance, options["methods"], options["exclude"], is_awaited=subject.is_awaited
+        )
         if "spec" in options:  # it has no function for them
             self._members = {name: one for name, one in self._members.items() if not one.is_implicit}
         elif not options["methods"]:
@@ -226,6 +230,9 @@ class _TestRunner:
                 break
             except NeedsLoop as signal:
                 self._subject.loop_members.add(signal.args[0])
+            except VolatileFieldsFound as signal:
+                self._subject.volatile_fields.update(signal.args)
+        self._keep_first_uses(phases)
         account = self._build_account(phases)
         require_nonvacuous(self._name, account)
         covered = ("covered", "; ".join(map(str, self._coverage)))
@@ -249,7 +256,7 @@ class _TestRunner:
         subject = self._subject
         subject.are_tasks = phase.are_tasks
         needs_loop = subject.loop_members or self._composition.has_asyncio_parts or subject.own_work["task"]
-        subject.has_loop = phase.are_tasks or bool(needs_loop)
+        subject.has_loop = phase.are_tasks or bool(needs_loop) or hasattr(subject.created_class, AWAIT)
         self._checker.advice = _THREADS_ADVICE if subject.loop_members and not phase.are_tasks else ""
         phase.members[:] = [name for name in phase.members if name in self._calls.by_member]
 
@@ -339,6 +346,14 @@ class _TestRunner:
                 raise abort.args[0] from None
             self._was_cut = True
 
+    def _keep_first_uses(self, phases: Sequence[_Phase]) -> None:
+        """Leave modules as calls would, because other code may read what they stored there."""
+        programs = self._subject.scope.module_state.stop_undoing()
+        for phase in phases:
+            self._enter(phase)
+            for program in programs[phase.are_tasks]:
+                self._subject.run_concurrently(program, Choices())
+
     def _build_account(self, phases: Sequence[_Phase]) -> Account:
         subject, options, statistics = self._subject, self._options, self._checker.statistics
         for name, error in statistics.always_raised.items():
@@ -355,7 +370,8 @@ class _TestRunner:
         )
         skipped = self._calls.skipped | dict.fromkeys(options["exclude"], "excluded")
         is_default = not options["methods"] and "spec" not in options
-        unused = [name for name in list_unused_members(self._instance) if is_default and name not in skipped]
+        known = skipped.keys() | self._members
+        unused = [name for name in list_unused_members(self._instance) if is_default and name not in known]
         account += Account(
             left_out=tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
         )
@@ -380,6 +396,9 @@ class _TestRunner:
             yield f"the first use of {', '.join(sorted(kept))} has no race (it cannot be undone between runs)"
         if inexact := self._checker.inexact_statistics:
             yield f"lost updates of {', '.join(sorted(inexact))} do no harm (name them in methods= to check)"
+        if volatile := self._subject.volatile_fields:
+            yield f"any value of {', '.join(sorted(volatile))} is right (it differs between equal runs)"
+        yield from sorted(self._subject.assumptions)
         if ITERATE in self._calls.by_member:
             yield "an iteration may yield any items, but must not raise"
         if self._subject.work.was_timed_out:
