@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from importlib import import_module
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any
 from unittest.mock import patch
 
@@ -240,8 +241,8 @@ class StartsThread:
         return self._threads.submit(int).result()
 
 
-HIDDEN = deque([threading.Lock()])
-"""A lock inside a deque, where it is not patched."""
+HIDDEN = MappingProxyType({0: threading.Lock()})
+"""A lock behind a read-only view, where it is not patched."""
 
 
 class Stuck:

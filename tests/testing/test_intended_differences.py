@@ -108,6 +108,50 @@ def test_call_may_cancel_another():
     assert "raised CancelledError" in assert_fails(SpreadsCancellation, cancel=True, methods=["load"], **PAIR)
 
 
+class CountsLoads(Loader):
+    """A load that `close` cancels has begun, but never ends."""
+
+    _begun = _ended = _in_flight = 0
+
+    async def load(self) -> int:
+        self._begun += 1
+        self._in_flight += 1
+        try:
+            value = await super().load()
+        finally:
+            self._leave()
+        self._ended += 1
+        return value
+
+    def _leave(self):
+        self._in_flight -= 1
+
+    async def close(self) -> None:
+        await super().close()
+        await asyncio.sleep(0)
+
+    async def failures(self) -> int:
+        return self._begun - self._ended - self._in_flight
+
+    async def in_flight(self) -> int:
+        return self._in_flight
+
+
+class LeaksCount(CountsLoads):
+    def _leave(self):
+        self._in_flight -= self._in_flight == 1
+
+
+def test_call_that_another_cancels_may_have_a_partial_effect():
+    first = [[("load",), ("failures",)], [("close",)]]
+    assert_passes(CountsLoads, 1, first, methods=["load", "close"], **PAIR)
+
+
+def test_count_of_calls_in_progress_must_return_to_zero():
+    assert "in_flight measures" in assert_passes(CountsLoads, methods=["load", "in_flight"], **PAIR)
+    assert "in_flight() returned" in assert_fails(LeaksCount, methods=["load", "in_flight"], **PAIR)
+
+
 class Receipt:
     numbers = itertools.count()
 

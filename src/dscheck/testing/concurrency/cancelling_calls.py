@@ -24,16 +24,17 @@ def excuse_cancelled_calls(
     A call that was cancelled itself, raised or waited for a timeout excuses nothing: to pass that on to
     other callers is a bug.
     """
+    returned = (call for call in _iter_callers_of_cancel(operations, lines) if call.completed is not None)
     cancellers = [
         call
-        for call in _iter_callers_of_cancel(operations, lines)
+        for call in returned
         if not call.was_cancelled and call.error is None and call.end_time == call.start_time
     ]
     excused, members = [], set[str]()
     for call in operations:
-        causes = [one for one in cancellers if has_raised_cancellation(call) and _overlap(one, call)]
+        causes = [one for one in cancellers if has_raised_cancellation(call) and one.overlaps(call)]
         members.update(one.call[0] for one in causes)
-        excused.append(replace(call, was_cancelled=True, error=None) if causes else call)
+        excused.append(replace(call, was_cancelled=True) if causes else call)
     return excused, members
 
 
@@ -48,9 +49,3 @@ def _iter_callers_of_cancel(
             running[line.actor] = None if running.get(line.actor) else next(waiting, None)
         elif ("cancel", False) in line.accesses and (call := running.get(line.actor)):
             yield call
-
-
-def _overlap(first: CallRecord, second: CallRecord) -> bool:
-    if first.completed is None or second.completed is None:
-        return False
-    return first.invoked < second.completed and second.invoked < first.completed

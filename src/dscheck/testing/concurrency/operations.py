@@ -100,6 +100,11 @@ class CallRecord:
             self.was_cancelled or self.exits_at_once,
         )
 
+    def overlaps(self, other: CallRecord) -> bool:
+        """Return whether neither call ended before the other began."""
+        pairs = ((self, other), (other, self))
+        return all(first.completed is None or second.invoked < first.completed for first, second in pairs)
+
     def __str__(self) -> str:
         return (
             f"{format_call(self.call)} {self.outcome_text}" if self.outcome_text else format_call(self.call)

@@ -167,7 +167,7 @@ class SequentialOracle:
         if search.order is not None:
             return None
         relaxed, statistics = relax_wait_statistics(operations)
-        assumptions = {f"{name} measures waiting, and may exceed its sequential value" for name in statistics}
+        assumptions = {f"{name} measures waiting, so it may be higher under overlap" for name in statistics}
         if isinstance(operations, RecordedCalls) and any(map(has_raised_cancellation, operations)):
             relaxed, cancellers = excuse_cancelled_calls(relaxed, self._trace(operations))
             assumptions |= {f"{name} is meant to cancel other calls" for name in cancellers}

@@ -7,6 +7,8 @@ import sys
 from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
+from functools import partial
+from math import inf
 from typing import Any, Final
 
 from dscheck.common.errors import ControlFlow
@@ -17,6 +19,7 @@ _WAIT_WORDS: Final = frozenset({"waits", "waited", "contended", "contention", "c
 _WAIT_VERBS: Final = frozenset({"wait", "blocked", "queued"})
 """These name a statistic only together with one of the measures."""
 _MEASURES: Final = frozenset({"count", "total", "time", "seconds", "ms", "ns", "duration", "max"})
+_IN_PROGRESS_WORDS: Final = frozenset({"waiting", "waiters", "tasks", "flight", "inflight"})
 
 
 class VolatileFieldsFound(ControlFlow):
@@ -81,17 +84,18 @@ def _map_fields(snapshot: Any, change: Callable[[str, Any], Any]) -> Any:
 
 
 @dataclass(frozen=True, eq=False)
-class _AtMost:
-    """Equals the snapshot of any number up to a limit."""
+class _Range:
+    """Equals the snapshot of any number between two limits."""
 
-    limit: float
+    lowest: float
+    highest: float
 
     def __eq__(self, other: object) -> bool:
         number = _get_number(other)
-        return number is not None and number <= self.limit
+        return number is not None and self.lowest <= number <= self.highest
 
     def __hash__(self) -> int:
-        return hash(self.limit)
+        return hash(self.highest)
 
 
 def _get_number(snapshot: Any) -> float | None:
@@ -104,24 +108,25 @@ def _get_number(snapshot: Any) -> float | None:
 def relax_wait_statistics(operations: Sequence[CallRecord]) -> tuple[list[CallRecord], set[str]]:
     """Return calls whose statistics of waits may be lower in a sequential run, and the names of those.
 
-    Only its name tells such a figure from a count of violations, which is 0 in sequential runs too.
+    A lasting statistic may be lower by any amount, and a count of the calls in progress by the number of
+    overlapping calls. Only its name tells such a figure from a count of violations, which is also 0 in
+    sequential runs.
     """
     names: set[str] = set()
 
-    def relax(name: str, snapshot: Any) -> Any:
+    def relax(overlapping: int, name: str, snapshot: Any) -> Any:
         if isinstance(snapshot, Opaque):
-            return Opaque(snapshot.value, relax(name, snapshot.contents))
-        if not (number := _get_number(snapshot)) or not _is_wait_statistic(name):
+            return Opaque(snapshot.value, relax(overlapping, name, snapshot.contents))
+        words = {word.lower() for word in re.split("_|(?<=[a-z])(?=[A-Z])", name.rpartition(".")[2])}
+        is_lasting = words & _WAIT_WORDS or (words & _WAIT_VERBS and words & _MEASURES)
+        slack = inf if is_lasting else overlapping if words & _IN_PROGRESS_WORDS else 0
+        if not slack or not (number := _get_number(snapshot)):
             return snapshot
         names.add(name)
-        return _AtMost(number)
+        return _Range(number - slack, number)
 
-    relaxed = [
-        replace(call, outcome=relax(call.call[0], _map_fields(call.outcome, relax))) for call in operations
-    ]
+    relaxed = []
+    for call in operations:
+        change = partial(relax, sum(one is not call and one.overlaps(call) for one in operations))
+        relaxed.append(replace(call, outcome=change(call.call[0], _map_fields(call.outcome, change))))
     return relaxed, names
-
-
-def _is_wait_statistic(name: str) -> bool:
-    words = {word.lower() for word in re.split("_|(?<=[a-z])(?=[A-Z])", name.rpartition(".")[2])}
-    return bool(words & _WAIT_WORDS or (words & _WAIT_VERBS and words & _MEASURES))

@@ -8,6 +8,7 @@ from functools import partial
 from math import inf
 from typing import NamedTuple
 
+from dscheck.testing.concurrency.cancelling_calls import has_raised_cancellation
 from dscheck.testing.concurrency.execution import ProgramRun, Subject
 from dscheck.testing.concurrency.operations import CallRecord, Program
 from dscheck.testing.concurrency.threads import ScheduledThread
@@ -65,6 +66,8 @@ class _StepwiseRun(ProgramRun):
         self._started: list[CallId] = []
         self._parked: dict[int, CallId] = {}
         """By client."""
+        self._awaiting_cancellation: set[CallId] = set()
+        """The calls whose work another call will cancel, so that it must not finish before."""
 
     def take_steps(self, steps: Sequence[Step]) -> None:
         self.scheduler.is_sequential = True
@@ -88,9 +91,11 @@ class _StepwiseRun(ProgramRun):
             self._cancel(client)
             return
         scheduler.clock.note_progress()
-        scheduler.pause(
-            call.start_time if is_new else scheduler.clock.now, loop.list_steps if loop else lambda _: ()
-        )
+        if self._awaiting_cancellation.isdisjoint(self._parked.values()):
+            time = call.start_time if is_new else scheduler.clock.now
+            scheduler.pause(time, loop.list_steps if loop else lambda _: ())
+        if move is Move.SUSPEND and has_raised_cancellation(call):
+            self._awaiting_cancellation.add(identify(call))
         finished = self._finished
         self._parked.pop(client, None)
         self._hold_parked()

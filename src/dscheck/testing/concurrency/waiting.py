@@ -9,6 +9,7 @@ needs one of these reasons:
 
 * An overlapping call has a different result without the registration, such as a count of the waiters.
 * The call was woken by an event that it would have missed, had it begun just afterwards.
+* Another call cancelled its work. See `cancelling_calls`.
 
 A call that blocks forever must also block if it begins after all the others, or else its wake-up was lost.
 """
@@ -20,6 +21,7 @@ from dataclasses import replace
 from math import inf
 from typing import Final
 
+from dscheck.testing.concurrency.cancelling_calls import has_raised_cancellation
 from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.linearization import Criterion
 from dscheck.testing.concurrency.operations import CallRecord, Program, are_equivalent
@@ -95,7 +97,12 @@ class WaitingSearch:
                 if call.was_cancelled:
                     yield Step(call, Move.SUSPEND)
             elif own and len(own) < _MAX_STEPS_PER_CALL:
-                moves = _list_moves(call, [step.move for step in own], identify(call) in progress.woken)
+                is_woken = identify(call) in progress.woken
+                moves = _list_moves(call, [step.move for step in own], is_woken)
+                if call.was_cancelled and has_raised_cancellation(call):  # another call cancels it
+                    moves = (
+                        [Move.EXPIRE, Move.SUSPEND] if is_woken and self._subject.are_tasks else [Move.EXPIRE]
+                    )
                 yield from (Step(own[0].call, move) for move in moves)
 
     def _may_start(self, call: CallRecord, steps: Steps, progress: Progress) -> bool:
@@ -131,6 +138,8 @@ class WaitingSearch:
             if call.completed is None:
                 if not self._blocks_forever(steps, progress, call):
                     return False
+            elif positions and _is_cancelled_by_a_call(steps, progress, call):
+                continue
             elif positions and positions[-1] - positions[0] >= len(positions):
                 if not self._is_noticed(steps, call) and not self._is_woken_by_event(steps, call):
                     return False
@@ -183,6 +192,15 @@ class WaitingSearch:
         late = (*_remove(steps[: waker + 1], call), Step(call, Move.RUN))
         replayed = self._replay(late)
         return len(replayed) < len(late) or identify(call) not in replayed[-1].ended
+
+
+def _is_cancelled_by_a_call(steps: Steps, progress: Progress, call: CallRecord) -> bool:
+    """Return whether another call cancels this one in the reference run, as it did originally."""
+    records = (call, progress.ended[identify(call)])
+    has_scheduled_cancellation = any(step.move is Move.CANCEL for step in steps)
+    return (
+        call.was_cancelled and all(map(has_raised_cancellation, records)) and not has_scheduled_cancellation
+    )
 
 
 def _list_moves(call: CallRecord, earlier: Sequence[Move], is_woken: bool) -> list[Move]:
