@@ -293,7 +293,7 @@ class Shop(LockedCache):
 def test_account_names_what_was_left_out(caplog):
     account = assert_passes(Shop, exclude=["clear"], schedules=5)
     for text in [
-        "method total (it always raised TypeError)",
+        "method total (it always raised TypeError: 'int' object is not iterable)",
         "method stream (its arguments cannot be generated",
         "method name (its value differs between instances)",
         "method clear (excluded)",

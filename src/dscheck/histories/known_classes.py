@@ -6,6 +6,7 @@ import _thread
 import asyncio
 import queue
 import threading
+from collections import Counter, OrderedDict, UserDict, defaultdict, deque
 from typing import Any, Final
 
 _SEMAPHORES: Final = (
@@ -16,6 +17,9 @@ _SEMAPHORES: Final = (
 )
 _PRIORITY_QUEUES: Final = (queue.PriorityQueue, asyncio.PriorityQueue)
 _QUEUES: Final = (queue.Queue, queue.LifoQueue, asyncio.Queue, asyncio.LifoQueue, *_PRIORITY_QUEUES)
+_MAPPINGS: Final = (dict, OrderedDict, UserDict, Counter, defaultdict)
+INITIAL_ENTRY: Final = "(initial entry)"
+"""The method of the `put` that is recorded for an entry which a mapping had before it was watched."""
 
 
 def infer_header(target: Any) -> dict[str, Any]:
@@ -28,8 +32,21 @@ def infer_header(target: Any) -> dict[str, Any]:
         header["hints"] = {"permits": target._value}
     elif cls in _PRIORITY_QUEUES:
         header["hints"] = {"order": "min"}
+    elif cls in _MAPPINGS:
+        factory = int if cls is Counter else getattr(target, "default_factory", None)
+        has_default = any(factory is one for one in (int, float, bool, str, list, tuple))
+        header["hints"] = {"container": "mapping"} | (
+            {"missing": factory()} if factory and has_default else {}
+        )
+    elif cls is list or (cls is deque and target.maxlen is None):
+        header["hints"] = {"container": "sequence", "items": list(target)}
     if cls in _QUEUES and not target.empty():
         header["initial"] = list(target.queue if isinstance(target, queue.Queue) else target._queue)
     elif cls is set and target:
         header["initial"] = list(target)
     return header
+
+
+def list_initial_entries(target: Any) -> list[tuple[Any, Any]]:
+    """Return the keys and values of a mapping. Empty for other objects, and for subclasses."""
+    return list(target.items()) if type(target) in _MAPPINGS else []

@@ -63,11 +63,19 @@ class LogFile:
         self._thread.start()
         _OPEN_LOGS.add(self)
 
+    def needs_initial_state(self) -> bool:
+        """Return whether neither the header nor an event says anything about the state yet."""
+        with self._lock, suppress(FileNotFoundError):
+            return "initial" not in self._fields and self._is_blank()
+        return False
+
+    def _is_blank(self) -> bool:
+        return not self.stop_reason and not self.events and self.path.stat().st_size == self._header_size
+
     def complete_header(self, inferred: dict[str, Any]) -> None:
         """Add fields to the header, unless it describes the data already or an event has been recorded."""
         with self._lock, suppress(TypeError, ValueError, RecursionError):  # a value that cannot be stored
-            is_fixed = self.stop_reason or self._fields.keys() & {"datatype", "initial", "hints"}
-            if is_fixed or not inferred or self.events or self.path.stat().st_size != self._header_size:
+            if not inferred or self._fields.keys() & {"datatype", "initial", "hints"} or not self._is_blank():
                 return
             header_line = f"{_HEADER_OPEN}{snapshot_json(self._fields | inferred)[1:]}\n"
             self._fields |= inferred

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 from asyncio import CancelledError, QueueFull, isfuture
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
@@ -13,6 +13,7 @@ from functools import wraps
 from queue import Full
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.histories.known_classes import INITIAL_ENTRY
 from dscheck.histories.log_file import Json, snapshot_json
 from dscheck.histories.not_found import RAISED, is_named_like_a_read, is_plain_read
 from dscheck.histories.parameters import Parameters
@@ -123,6 +124,15 @@ class RecordingProxy:
 
     def __repr__(self) -> str:
         return f"<{self._target!r}, watched>"
+
+
+def record_initial_entries(entries: Iterable[tuple[Any, Any]], call: Callable[..., Call]) -> None:
+    """Record a `put` of each key and value."""
+    for key, value in entries:
+        put = call("put", _snapshot_or_describe(value), key=_snapshot_or_describe(key))
+        put.annotate(FIELD, {"method": INITIAL_ENTRY})
+        with put:
+            pass
 
 
 def record_calls(function: Callable[..., Any], settings: WatchSettings, name: str = "") -> Callable[..., Any]:

@@ -23,9 +23,9 @@ from weakref import WeakKeyDictionary, finalize
 from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.histories.history import History
-from dscheck.histories.known_classes import infer_header
+from dscheck.histories.known_classes import infer_header, list_initial_entries
 from dscheck.histories.log_file import Json, LogFile, RawEvent, SharedFile, snapshot_json
-from dscheck.histories.proxies import RecordingProxy, WatchSettings, record_calls
+from dscheck.histories.proxies import RecordingProxy, WatchSettings, record_calls, record_initial_entries
 from dscheck.histories.read_errors import ErrorTypes
 from dscheck.histories.reading import Source, read
 
@@ -122,7 +122,9 @@ class Recorder:
             TypeError: `not_found` is not an exception type, or several.
         """
         settings = _build_settings(self, process, not_found, ignore)
+        entries = list_initial_entries(target) if self._log.needs_initial_state() else []
         self._log.complete_header(infer_header(target))
+        record_initial_entries(entries, partial(self.call, process="initial state"))
         return RecordingProxy(target, settings)
 
     def wrap(

@@ -7,6 +7,11 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
+from dscheck.consistency.interpretation.python_containers import (
+    equate_default_with_nil,
+    translate_container_calls,
+    without_initial_entries,
+)
 from dscheck.consistency.interpretation.queue_status import drop_status_calls, find_cleared_keys
 from dscheck.histories.history import History
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
@@ -33,6 +38,12 @@ def leave_out_extras(
     """
     functions = model.functions if isinstance(model, Specification) else ()
     excuses: dict[int, Excuse] = {}
+    if is_own(model):
+        history = without_initial_entries(history)
+    elif not is_mid_run and _starts_empty(history, model):
+        history = equate_default_with_nil(history)
+    if model is None:
+        history, excuses = translate_container_calls(history)
     if history.watched is not None:
         history = _restore_method_names(history, functions if is_own(model) else ())
         shown = with_all_arguments(history) if all_arguments else history
@@ -41,11 +52,12 @@ def leave_out_extras(
         if all_arguments:
             history = replace(with_all_arguments(history), watched=None)
         else:
-            history, excuses = without_options(
+            history, by_options = without_options(
                 history,
                 starts_empty=not is_mid_run and _starts_empty(history, model),
                 is_built_in=not is_own(model),
             )
+            excuses |= by_options
     kept = drop_status_calls(history, functions)
     if kept is not history and "empty" not in functions:
         excuses |= dict.fromkeys(

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from concurrent import futures
 from dataclasses import replace
 
+from dscheck.testing.concurrency.execution import RecordedCalls
 from dscheck.testing.concurrency.operations import CallRecord
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 
@@ -16,26 +17,26 @@ def has_raised_cancellation(call: CallRecord) -> bool:
     return isinstance(call.error, asyncio.CancelledError | futures.CancelledError)
 
 
-def excuse_cancelled_calls(
-    operations: Sequence[CallRecord], lines: Sequence[ExecutedLine]
-) -> tuple[list[CallRecord], set[str]]:
-    """Mark the calls that an overlapping call may have cancelled. Return all calls, and the causes.
+def find_cancellers(operations: RecordedCalls, lines: Sequence[ExecutedLine]) -> list[CallRecord]:
+    """Return the calls that may have cancelled an overlapping call on purpose.
 
-    A call that was cancelled itself, raised or waited for a timeout excuses nothing: to pass that on to
-    other callers is a bug.
+    A call that was cancelled itself, raised or timed out is not among them: to pass that on to other callers
+    is a bug.
     """
-    returned = (call for call in _iter_callers_of_cancel(operations, lines) if call.completed is not None)
-    cancellers = [
+    victims = list(filter(has_raised_cancellation, operations))
+    return [
         call
-        for call in returned
-        if not call.was_cancelled and call.error is None and call.end_time == call.start_time
+        for call in _iter_callers_of_cancel(operations, lines)
+        if call.completed is not None
+        and not (call.was_cancelled or call.error is not None or call in operations.timed_out)
+        and any(map(call.overlaps, victims))
     ]
-    excused, members = [], set[str]()
-    for call in operations:
-        causes = [one for one in cancellers if has_raised_cancellation(call) and one.overlaps(call)]
-        members.update(one.call[0] for one in causes)
-        excused.append(replace(call, was_cancelled=True) if causes else call)
-    return excused, members
+
+
+def excuse_if_cancelled(call: CallRecord, cancellers: Sequence[CallRecord]) -> CallRecord:
+    """Return the call, marked as cancelled if one of the others may have done that."""
+    is_excused = has_raised_cancellation(call) and any(map(call.overlaps, cancellers))
+    return replace(call, was_cancelled=True) if is_excused else call
 
 
 def _iter_callers_of_cancel(

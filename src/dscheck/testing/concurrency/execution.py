@@ -57,7 +57,7 @@ class RecordedCalls(list[CallRecord]):
         self.choices = Choices()
         """The schedule of the run."""
         self.timed_out: list[CallRecord] = []
-        """The calls that began after that, and timed out while nothing could run."""
+        """The calls that timed out while nothing could run."""
 
 
 @dataclass
@@ -260,13 +260,12 @@ class ProgramRun:
 
     def _note_timeout(self, actor: str, is_early: bool) -> None:
         calls = self.operations
+        running = [call for call in calls if actor == f"client {call.client + 1}" and call.completed is None]
         if is_early:
             calls.early_timeout, self.scheduler.may_time_out_early = next(self._events), False
-            own = [call for call in calls if actor == f"client {call.client + 1}"]
-            calls.timed_out_early = own[-1] if own else None
-        elif calls.early_timeout is not None:
-            later = (call for call in calls if call.invoked > calls.early_timeout and call.completed is None)
-            calls.timed_out += [call for call in later if actor == f"client {call.client + 1}"]
+            calls.timed_out_early = next(iter(running), None)
+        else:
+            calls.timed_out += running
 
     def run_clients(self) -> None:
         """Run all clients until they have ended or are blocked forever."""

@@ -20,7 +20,11 @@ from dscheck.histories.parameters import Parameters
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.specification import Specification
-from dscheck.testing.concurrency.cancelling_calls import excuse_cancelled_calls, has_raised_cancellation
+from dscheck.testing.concurrency.cancelling_calls import (
+    excuse_if_cancelled,
+    find_cancellers,
+    has_raised_cancellation,
+)
 from dscheck.testing.concurrency.execution import Order, RecordedCalls, Subject
 from dscheck.testing.concurrency.final_state import find_lost_updates, is_statistic
 from dscheck.testing.concurrency.linearization import Criterion, OrderSearch, reproduces
@@ -109,7 +113,8 @@ class SequentialOracle:
 
         It is a violation only if calls then block or time out, and no sequence of the others leads to that.
         """
-        stuck = [call for call in operations if call.completed is None or call in operations.timed_out]
+        later = [call for call in operations.timed_out if call.invoked > (operations.early_timeout or 0)]
+        stuck = [call for call in operations if call.completed is None or call in later]
         if not stuck or self._subject.own_work.total():
             return None
         limit = len(self._replays) + _MAX_VARIANTS
@@ -169,8 +174,9 @@ class SequentialOracle:
         relaxed, statistics = relax_wait_statistics(operations)
         assumptions = {f"{name} measures waiting, so it may be higher under overlap" for name in statistics}
         if isinstance(operations, RecordedCalls) and any(map(has_raised_cancellation, operations)):
-            relaxed, cancellers = excuse_cancelled_calls(relaxed, self._trace(operations))
-            assumptions |= {f"{name} is meant to cancel other calls" for name in cancellers}
+            cancellers = find_cancellers(operations, self._trace(operations))
+            relaxed = [excuse_if_cancelled(call, cancellers) for call in relaxed]
+            assumptions |= {f"{call.call[0]} is meant to cancel other calls" for call in cancellers}
         if assumptions:
             search = OrderSearch(relaxed, self._level, self._replay)
         if search.order is not None or self._has_other_reference(relaxed):

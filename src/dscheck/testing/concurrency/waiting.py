@@ -67,7 +67,7 @@ class WaitingSearch:
         return False
 
     def _replay(self, steps: Steps) -> list[Progress]:
-        key = tuple((step.call.replay_key, step.move) for step in steps)
+        key = tuple((step.call.replay_key, step.move, has_raised_cancellation(step.call)) for step in steps)
         if key not in self._replays:
             self._remaining_replays -= 1
             if self._remaining_replays < 0:

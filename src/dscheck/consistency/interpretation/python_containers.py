@@ -1,0 +1,94 @@
+"""The calls of a watched `dict`, `list` or `deque`, in the terms of the built-in data types.
+
+`Recorder.watch` records them under their own names, which a user's specification may have.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.errors import DscheckError
+from dscheck.consistency.interpretation.function_names import rename_functions
+from dscheck.histories.history import History, renumber_positions, select_rows
+from dscheck.histories.known_classes import INITIAL_ENTRY
+from dscheck.histories.options import Excuse
+from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import MEMBERSHIP, iter_watched
+
+_DEQUE_FUNCTIONS: Final = {
+    "append": "push_back",
+    "appendleft": "push_front",
+    "pop": "pop_back",
+    "popleft": "pop_front",
+}
+_INDEXING: Final = frozenset({"get", "put", "delete"})
+_UNCHECKED_MAPPING_METHODS: Final = frozenset(
+    {"setdefault", "pop", "popitem", "update", "clear", "keys", "values", "items", "copy"}
+)
+_UNCHECKED_SEQUENCE_METHODS: Final = frozenset(
+    {"extend", "extendleft", "rotate", "reverse", "sort", "clear", "index", "count", "copy"}
+)
+_REMEDY: Final = "make the other calls on the object itself if they only read, or pass your own Specification"
+
+
+def without_initial_entries(history: History) -> History:
+    """Leave out the writes that stand for a mapping's first entries."""
+    rows = [row for row, call in iter_watched(history) if call.method == INITIAL_ENTRY]
+    if not rows:
+        return history
+    kept = np.ones(len(history), np.bool_)
+    kept[rows] = False
+    return renumber_positions(select_rows(history, kept))
+
+
+def equate_default_with_nil(history: History) -> History:
+    """Treat the value that a `Counter` or `defaultdict` gives for a missing key as no value."""
+    if history.hints.get("missing") is None:
+        return history
+    code = history.values.code(history.hints["missing"])
+    argument, result = (np.where(one == code, NIL, one) for one in (history.argument, history.result))
+    return replace(history, argument=argument, result=result)
+
+
+def translate_container_calls(history: History) -> tuple[History, dict[int, Excuse]]:
+    """Make a sequence a deque. Raises DscheckError if no data type has all the methods that were called."""
+    container, functions = history.hints.get("container"), set(history.functions) - {MEMBERSHIP}
+    if container == "mapping" and (others := functions & _UNCHECKED_MAPPING_METHODS) and functions != {"pop"}:
+        raise _build_error(history, "dict", "get, [], del and in", others)
+    if container != "sequence":
+        return history, {}
+    if functions <= _INDEXING:
+        excuse = Excuse("the first items of the list, or another index of the same item")
+        return history, dict.fromkeys(np.unique(history.key).tolist(), excuse)
+    if not functions <= {*_DEQUE_FUNCTIONS, *_INDEXING, *_UNCHECKED_SEQUENCE_METHODS}:
+        return history, {}  # the user has renamed them
+    if others := functions - _DEQUE_FUNCTIONS.keys():
+        raise _build_error(history, "list or deque", "append, appendleft, pop and popleft", others)
+    history = rename_functions(_resolve_pop_indexes(history), _DEQUE_FUNCTIONS)
+    if history.metadata.initial is None and (items := history.hints.get("items")):
+        history = history.with_initial(items)
+    return replace(history, watched=None), {}
+
+
+def _resolve_pop_indexes(history: History) -> History:
+    """Make `pop(0)` a `popleft()`, and `pop(-1)` a `pop()`."""
+    pops, code = history.calls("pop"), history.values.code
+    if not np.isin(history.argument[pops], (NIL, code(0), code(-1))).all():
+        raise _build_error(history, "list", "append, pop() and pop(0)", {"pop with another index"})
+    functions = tuple(dict.fromkeys([*history.functions, "popleft"]))
+    function = history.function.copy()
+    function[pops & (history.argument == code(0))] = functions.index("popleft")
+    return replace(
+        history, functions=functions, function=function, argument=np.where(pops, NIL, history.argument)
+    )
+
+
+def _build_error(history: History, container: str, checked: str, others: set[str]) -> DscheckError:
+    names = ", ".join(sorted({"[]" if name in _INDEXING else name for name in others}))
+    return DscheckError(
+        f"{history.name} has calls of {names}, but a watched {container} can be checked only with "
+        f"{checked}: {_REMEDY}"
+    )
