@@ -289,7 +289,7 @@ def test_clients_acquire_a_condition(cls):
 
 def test_future_of_asyncio_is_awaited():
     first = [[("__await__",)], [("set_result", 1), ("result",)], [("cancel",)]]
-    assert "left out" not in assert_passes(lambda: asyncio.Future(), first=first)
+    assert "it always raised" not in assert_passes(lambda: asyncio.Future(), first=first)
 
 
 class Promise:
