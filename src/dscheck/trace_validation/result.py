@@ -100,13 +100,16 @@ class Validation(Outcome):
     def _list_warnings(self) -> tuple[str, ...]:
         return () if self.account.strict else self.account.warnings  # they are doubts then
 
+    def describe_run(self) -> str:
+        """Return one line on a result in `runs`, which begins with its name."""
+        name, text = str(self.run), plural(self.events, "event") if self else self.headline
+        return text if not self and text.startswith(name) else f"{shorten(name, _MAX_WIDTH)}: {text}"
+
     def _list_runs(self) -> Iterator[tuple[Verdict, str, str]]:
         """Yield a verdict, its name and a text for the first runs of each verdict, and for the rest."""
         for verdict, name in _RUN_VERDICTS.items():
             runs = [run for run in self.runs if run.verdict is verdict]
-            for run in runs[:_PRINTED_RUNS]:
-                detail = plural(run.events, "event") if run else run.headline
-                yield verdict, name, f"{shorten(str(run.run), _MAX_WIDTH)}: {detail}"
+            yield from ((verdict, name, run.describe_run()) for run in runs[:_PRINTED_RUNS])
             if len(runs) > _PRINTED_RUNS:
                 yield verdict, name, f"{len(runs) - _PRINTED_RUNS:,} more; the JSON output lists them"
 

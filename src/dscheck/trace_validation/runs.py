@@ -106,6 +106,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
         for kind, parts in run.coverage.items():
             summed = coverage.setdefault(kind, {})
             summed |= {name: is_covered or summed.get(name, False) for name, is_covered in parts.items()}
+    doubts = () if worst.verdict is Verdict.VIOLATED else worst.account.untested
     events = sum(run.events for run in runs)
     account = reading + Account(
         guesses=tuple(dict.fromkeys(guess for run in runs for guess in run.account.guesses)),
@@ -116,7 +117,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
             *(one for one in worst.account.exercised if one.unit != "event"),
         ),
         assumptions=_merge_assumptions(runs, liberties),
-        untested=tuple(Doubt(f"{worst.run}: {one.reason}", one.remedy) for one in worst.account.untested),
+        untested=tuple(Doubt(f"{worst.run}: {one.reason}", one.remedy) for one in doubts),
         warnings=_limit([f"{run.run}: {text}" for run in runs for text in run.account.warnings]),
         allow_vacuous=worst.account.allow_vacuous,
         strict=worst.account.strict,
@@ -140,7 +141,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
         verdict=verdict,
         headline=headline,
         logs=tuple(dict.fromkeys(name for run in runs for name in run.logs)),
-        reasons=(*unstarted, *([] if worst else [f"{worst.run}: {worst.headline}", *worst.reasons])),
+        reasons=(*unstarted, *([] if worst else [worst.describe_run(), *worst.reasons])),
         events=events,
         account=account,
         liberties=dict(liberties),
