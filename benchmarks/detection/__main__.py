@@ -16,13 +16,20 @@ from typing import Final
 
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.explore import section as explore
+from benchmarks.detection.follow import section as follow
 from benchmarks.detection.linearizable import section as linearizable
 from benchmarks.detection.outcomes import Report, Trial
 from benchmarks.detection.record import section as record
 from benchmarks.detection.verify import section as verify
 from benchmarks.process import BenchmarkError
 
-SECTIONS: Final = {"explore": explore, "linearizable": linearizable, "verify": verify, "record": record}
+SECTIONS: Final = {
+    "explore": explore,
+    "follow": follow,
+    "linearizable": linearizable,
+    "verify": verify,
+    "record": record,
+}
 
 
 def _parse_arguments() -> argparse.Namespace:

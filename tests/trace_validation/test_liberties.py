@@ -202,6 +202,26 @@ def test_other_ignored_fields_are_harmless_even_beside_a_guess(extra):
     assert follow(Store, [{"action": "put", "k": "a", **extra(line)} for line in range(6)])
 
 
+class Tank(Model):
+    level: int = var(0)
+    mode: str = var("filling")
+
+    @action
+    def fill(self):
+        self.level += 1
+        self.mode = "full" if self.level > 2 else "filling"
+
+
+def test_the_level_of_a_log_line_is_no_variable():
+    assert follow(Tank, [{"action": "fill", "level": "INFO", "state": {"level": 1}}])
+    assert follow(Tank, [{"action": "fill", "level": 2}]).verdict is VIOLATED
+
+
+def test_words_that_follow_a_variable_need_to_change_only_once():
+    log = [{"action": "fill", "x": word} for word in ("filling", "filling", "full", "full", "filling")]
+    assert "its values follow the variable mode" in follow(Tank, log).sentence()
+
+
 # -- equal messages
 
 

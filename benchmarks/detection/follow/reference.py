@@ -1,4 +1,4 @@
-"""Walks of a model, and whether it allows a log. Both use the tests' reference search, not that of `follow`."""
+"""Walks of a model, and whether it allows a log. Both use the tests' reference search, not `follow`."""
 
 from __future__ import annotations
 
@@ -105,7 +105,9 @@ def is_allowed(model: Model, events: list[Event]) -> bool:
     for kind in ("set", "bag") if model.network == "set" else (model.network,):
         states = [replace(one, network=replace(one.network, kind=kind)) for one in initial_states(model)]
         for event in events:
-            states = list({one.exact_identity: one for state in states for one in _apply(state, event)}.values())
+            states = list(
+                {one.exact_identity: one for state in states for one in _apply(state, event)}.values()
+            )
         if states:
             return True
     return False

@@ -1,4 +1,4 @@
-"""Follows true and edited logs in each shape, and counts the verdicts against those of the reference search."""
+"""Follows true and edited logs in each shape, and compares the verdicts with the reference search."""
 
 from __future__ import annotations
 

@@ -60,7 +60,10 @@ def _add_noise(records: Iterable[Record], random: Random) -> list[Record]:
 
 def write_own_names(events: Sequence[Event], _: Sequence[Event], folder: Path, random: Random) -> list[str]:
     keys = ("event", "arguments", "msg", "vars")
-    return [_write(folder / "run.jsonl", _add_noise((_to_record(one, keys) for one in events), random)), *_OWN]
+    return [
+        _write(folder / "run.jsonl", _add_noise((_to_record(one, keys) for one in events), random)),
+        *_OWN,
+    ]
 
 
 def _write_renamed(part: str, key: str) -> Shape:
@@ -75,7 +78,9 @@ def _write_renamed(part: str, key: str) -> Shape:
     return write
 
 
-def write_with_mapping(events: Sequence[Event], _: Sequence[Event], folder: Path, random: Random) -> list[str]:
+def write_with_mapping(
+    events: Sequence[Event], _: Sequence[Event], folder: Path, random: Random
+) -> list[str]:
     names, records = _invent_names(events, random), []
     for event in events:
         parts = {"in": event.arguments, "got": event.message, "now": event.variables}
@@ -96,7 +101,9 @@ def _write_by_node(*, is_ordered: bool) -> Shape:
     return write
 
 
-def write_interleaved(events: Sequence[Event], other: Sequence[Event], folder: Path, random: Random) -> list[str]:
+def write_interleaved(
+    events: Sequence[Event], other: Sequence[Event], folder: Path, random: Random
+) -> list[str]:
     runs = {"a": iter(other), "b": iter(events)}
     turns = random.sample("ab", len(other) + len(events), counts=[len(other), len(events)])
     records = [{**_to_record(next(runs[run])), "case": run} for run in turns]

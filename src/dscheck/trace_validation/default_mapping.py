@@ -30,6 +30,7 @@ _PARTS: Final = {
 """For each field of a reading: the keys that give it, and the types that they must have."""
 _PART_KEYS: Final = frozenset(key for keys, _ in _PARTS.values() for key in keys)
 _VARIABLE: Final = re.compile(r"(?:len\()?(?:[^.\[\]]++\.)?(\w++)")
+_LOG_LEVELS: Final = frozenset({"trace", "debug", "info", "notice", "warn", "warning", "error"})
 _MIN_SIMILARITY: Final = 0.8
 _ADVICE: Final = "To read other records, write a mapping."
 
@@ -73,6 +74,9 @@ class DefaultMapping:
             *["up"] * bool(layout.up),
             *["partition"] * bool(layout.partition),
         }
+        levels = [layout.default(place) for place in layout.places if place.name == "level"]
+        self._has_numeric_level = bool(levels) and all(type(level) is int for level in levels)
+        """Whether the model has a variable `level`, which is not the level of a log line."""
         self.unused: dict[str, str] = {}
         """The fields that were not understood, each with the reason why it may matter, if there is one."""
         self.ignored: dict[str, Any] = {}
@@ -92,6 +96,9 @@ class DefaultMapping:
         if named:
             given = self._steps.order_arguments(str(name), parts.get("args", ()))
             parts["args"] = {**dict(zip(parameters, given, strict=False)), **named}
+        if self._has_numeric_level and str(rest.get("level")).lower() in _LOG_LEVELS:
+            self.ignored["level"] = rest.pop("level")
+            self.unused.setdefault("level", "")
         node = rest.pop("node", None)
         if name in self._steps.handlers and name not in self._steps.fixed:
             parts["receives"] = {**self._pop_message_fields(str(name), rest), **parts.get("receives", {})}

@@ -136,7 +136,7 @@ def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> t
     )
     attempt = search_fully(model, request, budget)
     doubt = Doubt(f"in the order of the field {field}, {failure}", remedy)
-    return attempt, Account(untested=() if attempt.is_refuted else (doubt,))
+    return attempt, Account(warnings=(doubt.reason,)) if attempt.is_refuted else Account(untested=(doubt,))
 
 
 def _find_time_field(attempt: Attempt) -> str:

@@ -147,6 +147,7 @@ class Report:
         logs, nodes = len(self._attempt.logs), len(self._model.layout.nodes)
         if mismatch.stage is Stage.NO_MESSAGE and 1 < logs < nodes:
             reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
+        reasons += self._remarks.warnings
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
         result = replace(result, finding=finding)
         return self._locate(result, event.where, event.record) if event else result

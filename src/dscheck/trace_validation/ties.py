@@ -35,7 +35,8 @@ _MAX_FIELDS: Final = 40
 _MAX_STATES: Final = 64
 _MIN_AGREEMENT: Final = 0.8
 _MIN_RECORDS: Final = 4
-_MIN_CHANGES: Final = 2
+_MIN_UNUSUAL: Final = 3
+"""Numbers and flags can agree by accident in fewer unusual values; for words, one is enough."""
 _MIN_EARLY_CHANGES: Final = 5
 """After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
 _NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
@@ -189,11 +190,18 @@ def _find_part(sightings: Sequence[_Sighting]) -> str:
     """Return a variable, choice or message field that changes together with the field."""
     for part in dict.fromkeys(part for sighting in sightings for part in sighting.parts):
         relevant = [sighting for sighting in sightings if part in sighting.parts]
-        agreeing = [sighting for sighting in relevant if sighting.parts[part]]
         early = list(takewhile(lambda sighting: sighting.parts[part], relevant))  # noqa: B023 - used at once
-        mostly_agrees = len(agreeing) >= max(_MIN_AGREEMENT * len(relevant), _MIN_RECORDS)
-        if mostly_agrees and _count_changes(agreeing) >= _MIN_CHANGES:
-            return part
-        if _count_changes(early) >= _MIN_EARLY_CHANGES:
+        if _mostly_agrees(relevant, part) or _count_changes(early) >= _MIN_EARLY_CHANGES:
             return part
     return ""
+
+
+def _mostly_agrees(sightings: Sequence[_Sighting], part: str) -> bool:
+    """Return whether a part has a field's value in most records, also where that is not its usual value."""
+    agreeing = [one for one in sightings if one.parts[part]]
+    if len(agreeing) < max(_MIN_AGREEMENT * len(sightings), _MIN_RECORDS):
+        return False
+    [(usual, _)] = Counter(repr(one.value) for one in sightings).most_common(1)
+    unusual = [one.parts[part] for one in sightings if repr(one.value) != usual]
+    are_words = all(isinstance(one.value, str) and one.value.isalpha() for one in agreeing)
+    return sum(unusual) >= max(1 if are_words else _MIN_UNUSUAL, 2 * len(unusual) / 3)
