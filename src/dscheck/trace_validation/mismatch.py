@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import linecache
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum, auto
@@ -11,6 +12,7 @@ from pathlib import Path
 from traceback import walk_tb
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.run import Collection, Disabled, Place
 from dscheck.checker.traces.explain import explain_guard
 from dscheck.common.user_frames import is_dscheck
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.state import State
 
 _MAX_LISTED: Final = 8
+_METHOD_CALL: Final = re.compile(r"\bself\.(\w++)\(")
 
 
 class Stage(IntEnum):
@@ -109,7 +112,9 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
     named = [cell for cell in run.reads if is_variable(cell) and f".{cell.name}" in condition]
     if not named:  # a call or a local variable may depend on all that the step has read
         run.reads |= step_reads
-    if unnamed := [cell for cell in run.reads if is_variable(cell) and cell not in named]:
+    unnamed = [cell for cell in run.reads if is_variable(cell) and cell not in named]
+    calls_helper = any(not hasattr(Model, name) for name in _METHOD_CALL.findall(condition))
+    if unnamed and (calls_helper or not named):
         values += describe_reads(step, run, unnamed)
     return Mismatch(
         Stage.GUARD,
