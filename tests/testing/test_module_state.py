@@ -6,6 +6,7 @@ import threading
 from collections import OrderedDict, deque, namedtuple
 from functools import cache, cached_property
 from types import SimpleNamespace
+from weakref import WeakSet
 
 import pytest
 
@@ -100,6 +101,32 @@ def test_container_and_its_flag_are_undone_together(create, is_listed, monkeypat
                 return is_loaded and len(UNITS)
 
     assert ("the first use of HOLDER, UNITS" in assert_passes(Units, **PAIR)) == is_listed
+    assert UNITS == ["m"]
+
+
+FLAGS = {
+    "event": (threading.Event, threading.Event.is_set, threading.Event.set),
+    "ordered dict": (OrderedDict, bool, lambda flag: flag.update(done=True)),
+    "nested list": (lambda: {"done": []}, lambda flag: flag["done"], lambda flag: flag["done"].append(1)),
+    "weak set": (WeakSet, bool, lambda flag: flag.add(Plain)),
+}
+
+
+@pytest.mark.parametrize("name", FLAGS)
+def test_container_is_not_emptied_while_its_flag_stays(name, monkeypatch):
+    create, is_set, set_flag = FLAGS[name]
+    monkeypatch.setitem(globals(), "HOLDER", create())
+    monkeypatch.setitem(globals(), "UNITS", [])
+
+    class Units:
+        def count(self, is_loaded: bool) -> int:
+            with LOCK:
+                if is_loaded and not is_set(HOLDER):
+                    set_flag(HOLDER)
+                    UNITS.append("m")
+                return is_loaded and len(UNITS)
+
+    assert_passes(Units, **PAIR)
     assert UNITS == ["m"]
 
 

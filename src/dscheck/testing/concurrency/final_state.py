@@ -40,7 +40,7 @@ class _Unordered:
 
     def __eq__(self, other: object) -> bool:
         other = other.snapshot if isinstance(other, _Unordered) else other
-        return _count_items(self.snapshot) == _count_items(other)
+        return bool(_count_items(self.snapshot) == _count_items(other))
 
     def __hash__(self) -> int:
         return hash(self.snapshot[0])

@@ -6,11 +6,12 @@ import atexit
 import logging
 import sys
 import threading
-from collections import deque
+from collections import Counter, OrderedDict, UserDict, UserList, defaultdict, deque
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
 from enum import Enum
 from functools import cache, cached_property, partial
+from queue import Queue
 from types import (
     CellType,
     FrameType,
@@ -21,6 +22,7 @@ from types import (
     SimpleNamespace,
 )
 from typing import Any, Final, TypeVar
+from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
 from dscheck.testing.concurrency.introspection import get_attributes, is_under_test
 from dscheck.testing.concurrency.operations import Program
@@ -28,7 +30,19 @@ from dscheck.testing.concurrency.operations import Program
 _T = TypeVar("_T")
 
 _MISSING: Final = object()
-_CONTAINERS: Final = (dict, list, set, deque)
+_BASE_CONTAINERS: Final = (dict, list, set, deque)
+_CONTAINERS: Final = (*_BASE_CONTAINERS, OrderedDict, defaultdict, Counter)
+"""The containers whose first use can be undone."""
+_WRAPPERS: Final = (
+    threading.Event,
+    Queue,
+    WeakSet,
+    WeakKeyDictionary,
+    WeakValueDictionary,
+    UserDict,
+    UserList,
+)
+"""The standard classes whose changes are noticed in their attributes, but not undone."""
 _LRU_CACHE: Final = type(cache(bool))
 """Its contents cannot be restored, so it is never cleared."""
 _MAX_DEPTH: Final = 2
@@ -37,6 +51,8 @@ _MAX_PROGRAMS: Final = 100
 """At the end, this many programs are repeated without undoing, and then only those with a new call."""
 _MAX_ITEMS: Final = 1_000
 """Of a larger container, only the length is watched."""
+_MAX_NESTED_ITEMS: Final = 30
+"""In a larger container, other containers are not watched."""
 
 
 class _Variable:
@@ -81,7 +97,7 @@ class _Variable:
         def redo() -> None:
             if contents is not None:
                 value.clear()
-                (value.update if type(value) in (dict, set) else value.extend)(contents)
+                (value.update if isinstance(value, dict | set) else value.extend)(contents)
             self._assign(used)
 
         return redo
@@ -139,15 +155,22 @@ def _iter_attributes(value: Any) -> Iterator[tuple[Any, str, Any]]:
             yield object.__getattribute__(value, "__dict__"), name, item
 
 
-def _list_contents(value: Any) -> list[int] | None:
-    """Return the identities of a container's items, the size of an `lru_cache`, or None for another value."""
-    if type(value) is _LRU_CACHE:
+def _list_contents(value: Any, depth: int = _MAX_DEPTH) -> list[object] | None:
+    """Return figures that change with a container or the containers in it, or None for another value."""
+    cls = type(value)
+    if cls is _LRU_CACHE:
         return [value.cache_info().currsize]
-    if type(value) not in _CONTAINERS:
+    if issubclass(cls, _WRAPPERS):
+        return _list_contents(vars(value), depth)
+    if not issubclass(cls, _BASE_CONTAINERS):
         return None
-    if len(value) > _MAX_ITEMS:
-        return [len(value)]
-    return [*map(id, value), *map(id, value.values() if type(value) is dict else ())]
+    base: Any = next(base for base in _BASE_CONTAINERS if issubclass(cls, base))
+    size = base.__len__(value)
+    if size > _MAX_ITEMS or not depth:
+        return [size]
+    items = [*base.__iter__(value), *(dict.values(value) if base is dict else ())]
+    nested = (_list_contents(item, depth - 1) for item in items if size <= _MAX_NESTED_ITEMS)
+    return [*map(id, items), *filter(None, nested)]
 
 
 def _measure_process() -> tuple[int, ...]:
