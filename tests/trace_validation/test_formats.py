@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from dscheck import DscheckError, Model, Node, Reading, Verdict, action, follow, require, var
+from dscheck import DscheckError, Model, Node, Reading, Verdict, action, fields_of, follow, require, var
 
 ENTER, LEAVE = '{"action": "enter", "client": "c1"}', '{"action": "leave", "client": "c1"}'
 BANNER = [f"loading plugin number {number}" for number in range(300)]
@@ -64,7 +64,7 @@ def test_a_mapping_gets_the_text_before_an_object(run):
     def read(record):
         assert list(record) == ["client"]
         assert record.get("text") == f'{record["prefix"]} {{"client": "c1"}}'
-        return Reading(record["prefix"].split()[-1], [record["client"]])
+        return Reading(fields_of(record, "prefix")[1], [record["client"]])
 
     assert run(['INFO enter {"client": "c1"}', 'INFO leave {"client": "c1"}'], mapping=read).events == 2
 
@@ -115,7 +115,7 @@ def test_the_format_overrules_the_guess(run):
         flatten,
         lambda events: flatten(event[::-1] for event in events),
         lambda events: [HEADER, "", "a remark", *flatten(events)],
-        lambda events: [HEADER, *flatten(events)],
+        lambda events: [f"{line}  " for line in (HEADER, *flatten(events))],
         lambda events: flatten((clock, json.dumps({"action": text})) for clock, text in events),
         lambda events: [
             r"\[(?<level>\w+)\] (?<event>\w+) at (?<host>\w+) (?<clock>.*)",
@@ -164,3 +164,9 @@ def test_a_mapping_for_shiviz_need_not_pass_on_the_clock(run):
 def test_a_damaged_shiviz_log_is_an_error(run, lines, message):
     with pytest.raises(DscheckError, match=message):
         run(lines, format="shiviz")
+
+
+@pytest.mark.slow
+def test_the_time_limit_stops_the_expression_of_a_shiviz_log(run):
+    result = run([HEADER.replace(r"\S*", "(a*)*b"), "", "a" * 100], time=0.01)
+    assert (result.verdict, result.reasons) == (Verdict.UNDECIDED, ("the time limit was reached",))

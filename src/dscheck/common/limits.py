@@ -171,6 +171,22 @@ def enforce_limits(seconds: float | None = None, memory: int | None = None) -> I
         signal.signal(_SIGNAL, previous)
 
 
+@contextmanager
+def let_watchdog_run() -> Iterator[None]:
+    """Enforce limits while a regular expression matches: it holds the GIL, except in signal handlers."""
+    can_signal = hasattr(signal, "setitimer") and current_thread() is main_thread()
+    if not can_signal or signal.getsignal(signal.SIGVTALRM) != signal.SIG_DFL:
+        yield
+        return
+    signal.signal(signal.SIGVTALRM, lambda *_: time.sleep(0))
+    try:
+        signal.setitimer(signal.ITIMER_VIRTUAL, _POLL_SECONDS, _POLL_SECONDS)
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, signal.SIG_DFL)
+
+
 def exceeds_ulimit(error: BaseException) -> bool:
     """Whether an error, or one that caused it, means that `ulimit -v` or `ulimit -d` is exhausted.
 

@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
 
+from dscheck.common.limits import let_watchdog_run
 from dscheck.common.option_names import format_option
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.report import NO_RECORD, Report
@@ -24,7 +25,7 @@ from dscheck.trace_validation.readings import LogError, Reading
 
 _GROUPS: Final = ("host", "clock", "event")
 _CLOCK_LINE: Final = r"(?P<host>\S++) ++(?P<clock>\{.*\})"
-_CLOCK_FIRST: Final = rf"{_CLOCK_LINE}[ \t]*+\n(?P<event>.*)"
+_CLOCK_FIRST: Final = rf"{_CLOCK_LINE}\n(?P<event>.*)"
 _EVENT_FIRST: Final = rf"(?P<event>.*)\n{_CLOCK_LINE}"
 _PART_OF_CLOCK: Final = re.compile(r'\{\s*+\\?"[^"]++"\s*+:\s*+\d')
 _NAMED_GROUP: Final = re.compile(r"\(\?<(?=\w)")
@@ -56,7 +57,9 @@ def is_shiviz(start: Sequence[str]) -> bool:
 
 
 def _is_header(line: str) -> bool:
-    return any(f"(?<{group}>" in line or f"(?P<{group}>" in line for group in _GROUPS)
+    return not line.startswith('{"') and any(
+        f"(?<{group}>" in line or f"(?P<{group}>" in line for group in _GROUPS
+    )
 
 
 def _is_clock_line(line: str) -> bool:
@@ -75,18 +78,11 @@ def _parse_clock(text: str) -> dict[str, int] | None:
 
 def list_shiviz_records(text: str, report: Report) -> Iterator[Record]:
     """Yield the events, each at its first line. Raises HistoryError for a damaged one."""
-    lines = text.replace("\r\n", "\n").split("\n")
-    delimiter = None
-    if _is_header(lines[0]):
-        pattern, header_length = _compile(lines[0], 1), 1
-        if missing := [group for group in _GROUPS if group not in pattern.groupindex]:
-            raise HistoryError(f"the expression has no group {missing[0]}", line=1, fix=_HEADER_FIX)
-        if lines[1:] and lines[1].strip() and not pattern.match("\n".join(lines[1:])):
-            delimiter, header_length = _compile(lines[1], 2), 2
+    lines = [line.rstrip() for line in text.split("\n")]
+    with let_watchdog_run():  # the file's own expression may backtrack for very long
+        pattern, delimiter, header_length = _read_header(lines)
         lines[:header_length] = [""] * header_length
-    else:
-        pattern = _compile(_choose_order(lines), 1)
-    events = list(_match_events("\n".join(lines), pattern, delimiter, report))
+        events = list(_match_events("\n".join(lines), pattern, delimiter, report))
     has_several = len({execution for _, execution, _ in events}) > 1
     first_lines: dict[tuple[int, str, int], int] = {}
     for number, execution, fields in events:
@@ -101,6 +97,18 @@ def list_shiviz_records(text: str, report: Report) -> Iterator[Record]:
         yield number, record
 
 
+def _read_header(lines: Sequence[str]) -> tuple[re.Pattern[str], re.Pattern[str] | None, int]:
+    """Return the expression of an event, that between executions, and the number of the header's lines."""
+    if not _is_header(lines[0]):
+        return _compile(_choose_order(lines), 1), None, 0
+    pattern = _compile(lines[0], 1)
+    if missing := [group for group in _GROUPS if group not in pattern.groupindex]:
+        raise HistoryError(f"the expression has no group {missing[0]}", line=1, fix=_HEADER_FIX)
+    if len(lines) > 1 and lines[1] and not pattern.match("\n".join(lines[1:])):
+        return pattern, _compile(lines[1], 2), 2
+    return pattern, None, 1
+
+
 def _choose_order(lines: Sequence[str]) -> str:
     filled = [line for line in lines if line.strip()]
     if not filled or _is_clock_line(filled[0]) == _is_clock_line(filled[-1]):
@@ -113,7 +121,7 @@ def _compile(expression: str, line: int) -> re.Pattern[str]:
     """Compile an expression in JavaScript's syntax, which must match whole lines."""
     try:
         with warnings.catch_warnings(action="ignore"):
-            return re.compile(rf"^(?:{_NAMED_GROUP.sub('(?P<', expression.strip())})[ \t]*$", re.MULTILINE)
+            return re.compile(rf"^(?:{_NAMED_GROUP.sub('(?P<', expression.strip())})$", re.MULTILINE)
     except (re.error, RecursionError, OverflowError) as error:
         problem = f"the line is not a regular expression ({abridge(getattr(error, 'msg', error))})"
         raise HistoryError(problem, line=line, fix="correct it") from None

@@ -265,7 +265,10 @@ def fields_of(record: Any, name: Any, pattern: str | re.Pattern[str] | None = No
         query; or else the words of a text by index, with its `name=value` pairs. Quotes and square brackets
         enclose one word.
     """
-    value = dict.get(record, name) if isinstance(record, dict) else record[name]
+    if isinstance(record, Record):  # without noting the whole field as read
+        value = dict.get(record, name)
+    else:
+        value = record.get(name) if isinstance(record, dict) else record[name]
     match = None
     if pattern is not None:
         match = re.search(pattern, "" if value is None else str(value))
