@@ -136,8 +136,9 @@ class Execution(Run):
     def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
         value = self.read(place)
         value = value.apply(_get_call(function)) if type(value) is LongItems else function(value)
-        is_long = type(value) is Items and len(value.items) > CHUNK_SIZE
-        self.set(place, LongItems.split(value.items) if is_long else value)
+        if type(value) is Items and len(value.items) > CHUNK_SIZE:
+            value = LongItems.split(value.items)
+        self.set(place, value)
 
     def contains(self, collection: Collection, element: Hashable) -> bool:
         return self._context.model.layout.member_place(collection, element) in self.read(collection)

@@ -44,7 +44,7 @@ class LongItems(Items):
         return cls(tuple(_Chunk(items[start : start + CHUNK_SIZE]) for start in starts), len(items))
 
     @property
-    def items(self) -> tuple[Any, ...]:  # type: ignore[override]
+    def items(self) -> tuple[Any, ...]:
         return tuple(self)
 
     @cached_property
