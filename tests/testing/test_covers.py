@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 from hypothesis import settings
@@ -269,6 +269,62 @@ def test_handler_with_a_weaker_guard_is_found_by_allows_message() -> None:
     conforms(Guarded, PingAdapter)
     with pytest.raises(AssertionError, match=r"Permissive allows on_ping\(p2\) Ping\(level=.\) p1->p2 now"):
         conforms(Guarded, Permissive)
+
+
+def test_refused_choice_is_found_by_allows_choice_and_an_empty_open_set_is_a_variable() -> None:
+    class Dice(Model):
+        rolled: set[int] = var(set())
+
+        @action
+        def roll(self) -> None:
+            require(choose([1, 2]) == 1)
+
+    class Adapter:
+        def roll(self, number: int) -> None: ...
+
+        def state(self) -> dict[str, Any]:
+            return {"rolled": set()}
+
+    class Permissive(Adapter):
+        def allows_choice(self, step: str, number: int) -> bool:
+            return True
+
+    conforms(Dice, Adapter)
+    with pytest.raises(AssertionError, match=r"Permissive allows roll\(\) to choose 2 now"):
+        conforms(Dice, Permissive)
+
+
+class Claim(NamedTuple):
+    owner: Any
+
+
+def test_node_in_a_record_equals_its_name() -> None:
+    class Claims(Model):
+        claims: frozenset[Claim] = var(frozenset())
+
+        def setup(self) -> None:
+            self.make(Peer, 2, "p")
+
+        @action
+        def claim(self, peer: Peer) -> None:
+            self.claims = frozenset([Claim(peer)])
+
+    class Adapter:
+        owners: tuple[str, ...] = ()
+
+        def claim(self, peer: str) -> None:
+            self.owners = (peer,)
+
+        def state(self) -> dict[str, Any]:
+            return {"claims": set(map(Claim, self.owners))}
+
+    class Constant(Adapter):
+        def claim(self, peer: str) -> None:
+            self.owners = ("p1",)
+
+    conforms(Claims, Adapter)
+    with pytest.raises(AssertionError, match="after 1 step"):
+        conforms(Claims, Constant)
 
 
 def test_action_named_close_may_refuse_to_end_a_run() -> None:

@@ -26,7 +26,7 @@ from dscheck.testing.model_based.cover import COVER_KINDS, CoverOptions
 from dscheck.testing.model_based.driver import Mismatch
 from dscheck.testing.model_based.export import RUN_FILE, export_runs
 from dscheck.testing.model_based.program_driver import ProgramDriver
-from dscheck.testing.model_based.walker import FAULTS, ModelWalker
+from dscheck.testing.model_based.walker import FAULTS, Guard, ModelWalker
 
 _PROGRAM: Final = "dscheck.program"
 """The key in `Context.meta` of the words after `--`."""
@@ -90,6 +90,7 @@ class ConformCommand(ModelCommand):
 @_adapter(
     "--allows", is_flag=True, help="After each step, ask PROGRAM which actions and messages it would accept."
 )
+@_adapter("--allows-choices", is_flag=True, help="Also ask it about the choices that the model refuses.")
 @_adapter(
     "--timeout",
     type=parse_seconds,
@@ -138,11 +139,17 @@ def conform(ctx: click.Context, /, itf: Path | None, faults: tuple[str, ...], **
             result = export_runs(walker, cover, itf, strictness)
         else:
             search = partial(_search_mismatch, count=options["walks"], random=Random(options["seed"]))
-            with closing(ProgramDriver(walker, program, options["timeout"], options["allows"])) as driver:
+            with closing(ProgramDriver(walker, program, options["timeout"], _list_guards(options))) as driver:
                 result = check_conformance(walker, driver, cover, search, strictness)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)
+
+
+def _list_guards(options: dict[str, Any]) -> list[Guard]:
+    if options["allows_choices"]:
+        return ["action", "receive", "choice"]
+    return ["action", "receive"] if options["allows"] else []
 
 
 def _check_faults(walker: ModelWalker) -> None:

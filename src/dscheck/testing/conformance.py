@@ -60,7 +60,8 @@ def conforms(
     * Optionally, one for each fault to inject, such as `crash(node)`.
     * Optionally `allows(step, *args)`, which is called for every action before each step. It returns whether
       the implementation would accept the action, or None if that is unknown.
-    * Optionally `allows_message(step, node, message)`, the same for each message that could arrive.
+    * Optionally `allows_message(step, node, message)`, the same for each message that could arrive, and
+      `allows_choice(step, *args)`, with the first choices of an enabled step, if the model refuses those.
     * Optionally `close()`, which is called at the end of the run.
 
     The methods and `adapter` may be `async def`; each run then has its own event loop. If `adapter` has a

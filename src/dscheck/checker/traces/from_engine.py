@@ -156,7 +156,7 @@ def diff_variables(system: System, before: State, after: State) -> Iterator[Chan
 
 def read_variables(system: System, state: State) -> dict[Place | Collection, Any]:
     """Return the value of each variable. A set is one entry; a table has one entry per key."""
-    members: dict[Collection, list[Any]] = {}
+    members: dict[Collection, list[Any]] = {one: [] for one in system.model.layout.collections}
     values: dict[Place | Collection, Any] = {}
     for place, value in system.view(state).variables():
         values[place.within or place] = value

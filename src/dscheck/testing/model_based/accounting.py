@@ -133,7 +133,7 @@ def account_for_comparison(comparison: Comparison) -> Account:
     left_out = (
         [Omission(_join(unseen), len(unseen), "not in the adapter's state", ignored=True)] if unseen else []
     )
-    if not comparison.driver.refusals:
+    if not comparison.driver.guards:
         reason = "the adapter is not asked what it allows"
         left_out.append(Omission("steps that the model forbids", 1, reason, ignored=True))
     return Account(

@@ -29,7 +29,7 @@ def check_conformance(
         ProtocolError: If the adapter is invalid. The message ends with the run that showed it.
     """
     cover, comparison = (
-        Cover(walker, replace(options, refusals=driver.refusals)),
+        Cover(walker, replace(options, guards=driver.guards)),
         Comparison(walker, driver),
     )
 

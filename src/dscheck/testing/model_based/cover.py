@@ -15,7 +15,7 @@ from typing import Final, Literal, get_args
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.testing.model_based.search import PathSearch
-from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk
+from dscheck.testing.model_based.walker import Call, Guard, ModelWalker, StateKey, Walk
 
 CoverKind = Literal["actions", "paths", "transitions"]
 COVER_KINDS: Final = get_args(CoverKind)
@@ -41,8 +41,8 @@ class CoverOptions:
     """No run is longer, and nothing deeper is searched."""
     length: int | None = None
     """No run is longer, unless it needs more steps to reach an action."""
-    refusals: Collection[str] = ()
-    """The kinds of steps, action or receive, whose disabled paths count too, because they can be compared."""
+    guards: Collection[Guard] = ()
+    """The guards that can be compared, so that their disabled paths count too."""
 
     def __post_init__(self) -> None:
         if self.kind not in COVER_KINDS:
@@ -63,7 +63,7 @@ class Cover:
         self.paths = [
             call
             for call, witness in self.search.witnesses.items()
-            if call.is_enabled or (call.is_guarded and call.instance.kind in options.refusals)
+            if call.is_enabled or call.guard in options.guards
             if options.depth is None or witness.depth < options.depth
         ]
         """The paths to cover, nearest first."""
@@ -93,9 +93,9 @@ class Cover:
         self._add_state(walk.states[: len(walk.calls[: self.options.depth]) + 1][-1])
 
     def _add_state(self, state: StateKey) -> None:
-        if self.options.refusals and state not in self._visited:
+        if self.options.guards and state not in self._visited:
             self._visited.add(state)
-            guarded = self._walker.list_guarded(state, self.options.refusals)
+            guarded = self._walker.list_guarded(state, self.options.guards)
             self.taken_paths.update(call for call in guarded if not call.is_enabled)
 
     def generate_runs(self) -> Iterator[Walk]:

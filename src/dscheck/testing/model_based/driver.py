@@ -12,7 +12,7 @@ from typing import Any, Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.testing.model_based.json_values import matches_in_any_order, to_json
-from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk
+from dscheck.testing.model_based.walker import Call, Guard, ModelWalker, StateKey, Walk
 
 SENT: Final = "network::sent"
 """The entry of an implementation's state with the messages that its last step sent."""
@@ -37,8 +37,8 @@ class Driver(ABC):
     """The connection to an adapter. Its methods may raise DriverError."""
 
     name: str
-    refusals: Collection[str]
-    """The kinds of steps, action or receive, of which the adapter can say whether it would accept them."""
+    guards: Collection[Guard]
+    """Those of which the adapter can say whether the implementation would pass them."""
     state_call: str
     """For messages: what returns the adapter's state."""
 
@@ -56,7 +56,7 @@ class Driver(ABC):
 
     @abstractmethod
     def allows(self, call: Call) -> bool | None:
-        """Return whether the implementation would accept a step with some choice; None if that is unknown."""
+        """Return whether the implementation would pass the guard of a call; None if that is unknown."""
 
     @abstractmethod
     def matches(self, expected: Any, actual: Any) -> bool:
@@ -149,7 +149,7 @@ class Comparison:
 
     def _query_allows(self, state: StateKey) -> dict[Call, bool]:
         """Return the adapter's known answers."""
-        calls = self.walker.list_guarded(state, self.driver.refusals) if self.driver.refusals else ()
+        calls = self.walker.list_guarded(state, self.driver.guards) if self.driver.guards else ()
         answers = {call: self.driver.allows(call) for call in calls}
         return {call: answer for call, answer in answers.items() if answer is not None}
 

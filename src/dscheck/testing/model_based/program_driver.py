@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
@@ -13,7 +13,7 @@ from dscheck.common.formatting import format_duration, shorten
 from dscheck.testing.model_based.driver import CRASHED, DIFFERS, HANGS, Driver, DriverError, ProtocolError
 from dscheck.testing.model_based.json_values import matches, to_json
 from dscheck.testing.model_based.process import MAX_LINE_BYTES, LineProcess, ProcessEnded
-from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey
+from dscheck.testing.model_based.walker import Call, Guard, ModelWalker, StateKey
 
 _MAX_WIDTH: Final = 300
 _MAX_NESTING: Final = 100
@@ -29,9 +29,11 @@ _EXPECTED: Final = {
 class ProgramDriver(Driver):
     """Sends requests to one process for all runs, and starts another after a crash."""
 
-    def __init__(self, walker: ModelWalker, command: Sequence[str], timeout: float, has_allows: bool) -> None:
+    def __init__(
+        self, walker: ModelWalker, command: Sequence[str], timeout: float, guards: Collection[Guard]
+    ) -> None:
         self.name = shorten(shlex.join(command), 60)
-        self.refusals = ("action", "receive") if has_allows else ()
+        self.guards = guards
         self.state_call = f"the state request to {self.name}"
         self._walker, self._command, self._timeout = walker, command, timeout
         self._process: LineProcess | None = None
@@ -73,7 +75,9 @@ class ProgramDriver(Driver):
         return state
 
     def allows(self, call: Call) -> bool | None:
-        answer: bool | None = self._request("allows", name=call.name, args=_encode_arguments(call))["allows"]
+        choices = to_json(call.footprint.run.chosen) if call.guard == "choice" else []
+        reply = self._request("allows", name=call.name, args=_encode_arguments(call), choices=choices)
+        answer: bool | None = reply["allows"]
         return answer
 
     def matches(self, expected: Any, actual: Any) -> bool:

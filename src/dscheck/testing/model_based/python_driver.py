@@ -11,12 +11,19 @@ from traceback import format_exception_only
 from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
+from dscheck.checker.traces.itf_values import list_fields
 from dscheck.common.errors import DscheckError
 from dscheck.testing.model_based.driver import DIFFERS, Driver, DriverError
-from dscheck.testing.model_based.walker import FAULTS, Call, ModelWalker, StateKey, to_plain
+from dscheck.testing.model_based.walker import FAULTS, Call, Guard, ModelWalker, StateKey, to_plain
 
-_ALLOWS: Final = {"action": "allows", "receive": "allows_message"}
+_ALLOWS: Final[dict[Guard | None, str]] = {
+    "action": "allows",
+    "receive": "allows_message",
+    "choice": "allows_choice",
+}
 _INITIAL: Final = "initial"
 """The parameter of an adapter that gets the variables of the initial state."""
 
@@ -33,10 +40,10 @@ class PythonDriver(Driver):
         self.walker = ModelWalker(model, ())
         with self.open_run(self.walker.initial[0]):
             self._validate(model)
-            self.refusals = [
-                kind
-                for kind, method in _ALLOWS.items()
-                if hasattr(self._adapter, method) and method not in self.walker.methods
+            self.guards = [
+                guard
+                for guard, method in _ALLOWS.items()
+                if guard and hasattr(self._adapter, method) and method not in self.walker.methods
             ]
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
@@ -85,15 +92,28 @@ class PythonDriver(Driver):
         return variables
 
     def allows(self, call: Call) -> bool | None:
-        method = getattr(self._adapter, _ALLOWS[call.instance.kind])
-        answer = method(call.name, *call.plain_args[: len(call.args)])
+        method = getattr(self._adapter, _ALLOWS[call.guard])
+        answer = method(call.name, *call.plain_args[: None if call.guard == "choice" else len(call.args)])
         return None if answer is None else bool(answer)
 
     def matches(self, expected: Any, actual: Any) -> bool:
-        return bool(actual == to_plain(expected))
+        return bool(actual == to_plain(expected) or _name_nodes(actual) == _name_nodes(expected))
 
     def format(self, value: Any) -> str:
         return format_value(to_plain(value))
+
+
+def _name_nodes(value: Any) -> Any:
+    """Return a form of a value in which nodes equal their names, also in the fields of records."""
+    if isinstance(value, Node):
+        return value.name
+    if isinstance(value, dict):
+        return {_name_nodes(key): _name_nodes(entry) for key, entry in value.items()}
+    for classes, plain in ((tuple, tuple), (frozenset | set, frozenset), (list | Items, list)):
+        if isinstance(value, classes):
+            return plain(map(_name_nodes, value))
+    fields = list_fields(value)
+    return value if fields is None else (type(value), *map(_name_nodes, fields.values()))
 
 
 def _needs_initial(create: Callable[..., Any]) -> bool:

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 from zlib import crc32
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
+from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS, Instance
 from dscheck.checker.rules.system import System
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
 FAULTS: Final = ("crash", "restart", "lose", "duplicate", "partition", "heal")
 _CACHED_STATES: Final = 4096
 
+Guard = Literal["action", "receive", "choice"]
+"""What a method may refuse: an action, a message that can arrive, or some choices of an enabled step."""
 StateKey = tuple[int, ...]
 """A state without its trailing zeros, so that it stays equal when the model gets more slots."""
 
@@ -46,14 +49,14 @@ class Call:
     tree: int
     instance: Instance
     footprint: Footprint
-    is_guarded: bool
-    """Whether the model's method decides if it is enabled: it is an action, or its message can arrive."""
+    guard: Guard | None
+    """What an adapter could be asked about it; None if the network decides, or another path stands for it."""
 
     @property
     def name(self) -> str:
         return self.instance.name
 
-    @property
+    @cached_property
     def is_enabled(self) -> bool:
         return self.footprint.leaf != DISABLED
 
@@ -64,7 +67,11 @@ class Call:
 
     @property
     def text(self) -> str:
-        return self.instance.label(self.footprint.run.delivered)
+        """Its label in traces and, if they are what is refused, its choices."""
+        label, chosen = self.instance.label(self.footprint.run.delivered), self.footprint.run.chosen
+        return (
+            f"{label} to choose {', '.join(map(format_value, chosen))}" if self.guard == "choice" else label
+        )
 
     @cached_property
     def args(self) -> tuple[Any, ...]:
@@ -110,18 +117,27 @@ class ModelWalker:
     # -- steps
 
     def find_calls(self, tree: int, state: StateKey) -> list[Call]:
-        """Return the enabled paths of one instance in a state; if there is none, one that is disabled."""
-        footprints, instance = self.paths.find(tree, state), self.system.instances[tree]
-        if (calls := self._calls.get(id(footprints))) is None:
-            if error := next((one.error for one in footprints if one.error is not None), None):
-                raise ModelError(f"{instance.label()} raised {error!r}") from error
-            enabled = [one for one in footprints if one.leaf != DISABLED]
-            is_guarded = instance.kind == "action" or (
-                instance.kind == "receive" and self._can_arrive(footprints[0].run.delivered, state)
-            )
-            calls = [Call(tree, instance, one, is_guarded) for one in enabled or footprints[:1]]
-            self._calls[id(footprints)] = calls
-        return calls
+        """Return the paths of one instance in a state. The first is enabled if any is."""
+        footprints = self.paths.find(tree, state)
+        if id(footprints) not in self._calls:
+            self._calls[id(footprints)] = self._build_calls(tree, footprints, state)
+        return self._calls[id(footprints)]
+
+    def _build_calls(self, tree: int, footprints: list[Footprint], state: StateKey) -> list[Call]:
+        instance = self.system.instances[tree]
+        if error := next((one.error for one in footprints if one.error is not None), None):
+            raise ModelError(f"{instance.label()} raised {error!r}") from error
+        guard: Guard | None = "action" if instance.kind == "action" else None
+        if instance.kind == "receive" and self._can_arrive(footprints[0].run.delivered, state):
+            guard = "receive"
+        enabled = [one for one in footprints if one.leaf != DISABLED]
+        refused = [one for one in footprints if one.leaf == DISABLED] if enabled and guard else []
+        first, *others = enabled or footprints[:1]
+        return [
+            Call(tree, instance, first, guard),
+            *(Call(tree, instance, one, None) for one in others),
+            *(Call(tree, instance, one, "choice") for one in refused),
+        ]
 
     def _can_arrive(self, message: Message | None, state: StateKey) -> bool:
         if message is None:
@@ -131,23 +147,23 @@ class ModelWalker:
         is_cut_off = side and message.src is not None and (message.src in side) != (message.dst in side)
         return not is_cut_off and (message.dst not in layout.up or view.value(layout.up[message.dst]))
 
-    def _list_paths(self, state: StateKey) -> list[list[Call]]:
-        """Return `find_calls` of each instance, except for messages that are not in flight."""
+    def _list_paths(self, state: StateKey) -> list[Call]:
+        """Return the paths of all instances, except for messages that are not in flight."""
         return [
-            self.find_calls(tree, state)
+            call
             for tree, instance in enumerate(list(self.system.instances))
             if instance.kind in STEPS
             if instance.delivery is None or instance.delivery.presence.evaluate(state)
+            for call in self.find_calls(tree, state)
         ]
 
     def list_calls(self, state: StateKey) -> list[Call]:
         """Return the steps that are enabled in a state."""
-        return [call for calls in self._list_paths_cached(state) if calls[0].is_enabled for call in calls]
+        return [call for call in self._list_paths_cached(state) if call.is_enabled]
 
-    def list_guarded(self, state: StateKey, kinds: Collection[str]) -> list[Call]:
-        """Return one path, enabled or not, of each action or delivery that `is_guarded` in a state."""
-        firsts = (calls[0] for calls in self._list_paths_cached(state))
-        return [call for call in firsts if call.is_guarded and call.instance.kind in kinds]
+    def list_guarded(self, state: StateKey, guards: Collection[Guard]) -> list[Call]:
+        """Return the paths in a state, enabled or not, that have one of these guards."""
+        return [call for call in self._list_paths_cached(state) if call.guard in guards]
 
     def is_within_bounds(self, state: StateKey) -> bool:
         return all(self.paths.find(tree, state)[0].leaf > 0 for tree in self._bounds)
