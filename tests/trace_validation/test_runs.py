@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -86,9 +87,18 @@ def test_time_stamps_are_found_beside_a_mapping():
     assert result.verdict is UNDECIDED
 
 
+def test_time_stamps_are_found_before_json(tmp_path):
+    for node, times in (("c1", (1, 9)), ("c2", (3, 4))):
+        steps = zip(times, ("enter", "leave"), strict=True)
+        lines = (f'2026-01-01 10:00:0{time},100 INFO {step} {{"node": "{node}"}}\n' for time, step in steps)
+        (tmp_path / f"{node}.log").write_text("".join(lines))
+    assert "in the order of the field prefix" in follow(Mutex, tmp_path).sentence()
+    assert follow(Mutex, tmp_path, order_by="prefix").verdict is VIOLATED
+
+
 def test_counters_of_each_log_and_durations_are_no_time_stamps():
     def stamp(time):
-        return {"seq": time, "wait_time": 5 - time}
+        return {"seq": time, "wait_time": 5 - time, "expires_at": 10**9 + time}
 
     result = follow(Mutex, hold("c1", 1, 2, stamp), hold("c2", 1, 2, stamp))
     assert (result.verdict, result.liberties["interleaved_events"]) == (HOLDS, 2)
@@ -162,6 +172,14 @@ def test_each_entry_of_a_folder_is_a_run(tmp_path):
     assert 'failures="1" errors="1" skipped="0" tests="3"' in result.to_junit()
     assert follow(Mutex, tmp_path / "a", tmp_path / "c.jsonl", separate=True).verdict is UNDECIDED
     assert len(follow(Mutex, tmp_path / "a", tmp_path / "c.jsonl", separate=True).runs) == 2
+
+
+@pytest.mark.parametrize("folder", [".", "runs"])
+def test_each_entry_of_an_archive_is_a_run(tmp_path, folder):
+    for name in "ab":
+        write(tmp_path / "content" / folder / f"{name}.jsonl", [ENTER])
+    archive = shutil.make_archive(str(tmp_path / "runs"), "zip", tmp_path / "content")
+    assert follow(Mutex, archive, separate=True).sentence() == "all 2 runs fit Mutex"
 
 
 def test_coverage_and_liberties_are_summed():

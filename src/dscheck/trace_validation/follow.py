@@ -173,11 +173,15 @@ def _check_arguments(
 def _group_logs(logs: Sequence[LogSource], sources: Sequence[tuple[str, Source]]) -> dict[str, list[str]]:
     """Return the names of the files of each run: of each log, or of each entry of the only one."""
     roots = [Path(log) for log in logs if isinstance(log, str | os.PathLike)]
+    depth = 1
+    if len(logs) == len(roots) == 1 and roots[0].is_file():  # an archive, which may hold just one folder
+        entries = {Path(name).parts[len(roots[0].parts) :][:1] for name, _ in sources}
+        depth = 2 if len(entries) == 1 else 1
     runs: dict[str, list[str]] = {}
     for name, _ in sources:
         run = next((root for root in roots if Path(name).is_relative_to(root)), Path(name))
         if len(logs) == 1:
-            run = run.joinpath(*Path(name).relative_to(run).parts[:1])
+            run = run.joinpath(*Path(name).relative_to(run).parts[:depth])
         runs.setdefault(str(run), []).append(name)
     return runs
 

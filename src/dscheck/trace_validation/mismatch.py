@@ -108,7 +108,7 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
         if reasons
         else f"{step.label()} is disabled by {source or 'a guard'}"
     )
-    values = (_join_some(dict.fromkeys(details), _MAX_LISTED),) if details else ()
+    values: tuple[str, ...] = (_join_some(dict.fromkeys(details), _MAX_LISTED),) if details else ()
     named = [cell for cell in run.reads if is_variable(cell) and f".{cell.name}" in condition]
     if not named:  # a call or a local variable may depend on all that the step has read
         run.reads |= step_reads

@@ -36,7 +36,7 @@ _MAX_STATES: Final = 64
 _MIN_AGREEMENT: Final = 0.8
 _MIN_RECORDS: Final = 4
 _MIN_UNUSUAL: Final = 3
-"""Numbers and flags can agree by accident in fewer unusual values; for words, one is enough."""
+"""Numbers and flags can agree by accident in fewer unusual values. Words need only not be constant."""
 _MIN_EARLY_CHANGES: Final = 5
 """After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
 _NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
@@ -164,7 +164,7 @@ def _is_counter(name: str, sightings: Sequence[_Sighting]) -> bool:
         return False
     rises = [later - earlier for earlier, later in pairwise(values)]
     if is_time_stamp(name, values[0]):
-        return min(rises) >= 0 and max(rises) > 0
+        return all(rise >= 0 for rise in rises) and any(rises)
     return len(rises) > 1 and rises.count(1) >= _MIN_AGREEMENT * len(rises)
 
 
@@ -204,4 +204,4 @@ def _mostly_agrees(sightings: Sequence[_Sighting], part: str) -> bool:
     [(usual, _)] = Counter(repr(one.value) for one in sightings).most_common(1)
     unusual = [one.parts[part] for one in sightings if repr(one.value) != usual]
     are_words = all(isinstance(one.value, str) and one.value.isalpha() for one in agreeing)
-    return sum(unusual) >= max(1 if are_words else _MIN_UNUSUAL, 2 * len(unusual) / 3)
+    return bool(unusual) if are_words else sum(unusual) >= max(_MIN_UNUSUAL, 2 * len(unusual) / 3)

@@ -11,6 +11,7 @@ from itertools import chain, pairwise
 from typing import Any, Final
 
 from dscheck.histories.formats.columns.cells import parse_time
+from dscheck.trace_validation.line_records import LineRecord
 
 Time = int | float | Decimal
 
@@ -18,6 +19,8 @@ SAMPLE_SIZE: Final = 200
 """The number of records of each log from which the field is found."""
 _TIME_WORDS: Final = frozenset({"ts", "t", "at", "time", "timestamp", "date", "datetime", "when", "tick"})
 _SEQUENCE_WORDS: Final = frozenset({"seq", "seqno", "sequence", "lamport", "clock", "order"})
+_OTHER_TIMES: Final = re.compile(r"expir|deadline|until|timeout|elapsed|duration|latency|ttl", re.IGNORECASE)
+"""Names of times at which the event did not happen, and of durations."""
 _WORD: Final = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
 _DATE: Final = re.compile(
     r"(?:(\d{4})[-/](\d\d)[-/](\d\d)[T ])?(\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[-+]\d\d:?\d\d)?)"
@@ -47,6 +50,8 @@ def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
             yield from (f"{name}.{path}" for path in iter_paths(value, depth - 1))
         else:
             yield str(name)
+    if type(record) is LineRecord:
+        yield from record.extras
 
 
 def read_time(value: Any) -> Time | None:
@@ -69,7 +74,7 @@ def _list_words(path: str) -> set[str]:
 
 def is_time_stamp(path: str, value: Any) -> bool:
     """Return whether a field looks like a time stamp, by its name or because it is a date or a Unix time."""
-    time = read_time(value)
+    time = None if _OTHER_TIMES.search(path) else read_time(value)
     return time is not None and (time >= _MIN_UNIX_TIME or not _TIME_WORDS.isdisjoint(_list_words(path)))
 
 
@@ -81,7 +86,8 @@ def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str])
     samples = [records for records in samples if records]
     if len(samples) < 2:
         return ""
-    for path in dict.fromkeys(chain.from_iterable(map(iter_paths, samples[0]))):
+    paths = dict.fromkeys(chain.from_iterable(map(iter_paths, samples[0])))
+    for path in sorted(paths, key=lambda path: path.lstrip("@_").lower() not in _TIME_WORDS):
         if path.rpartition(".")[2] in excluded:
             continue
         values = [[get_path(record, path) for record in records] for records in samples]
