@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from benchmarks.detection.command_line import CommandLine
+from benchmarks.detection.conforms import section as conforms
 from benchmarks.detection.explore import section as explore
 from benchmarks.detection.follow import section as follow
 from benchmarks.detection.linearizable import section as linearizable
@@ -29,6 +30,7 @@ SECTIONS: Final = {
     "linearizable": linearizable,
     "verify": verify,
     "record": record,
+    "conforms": conforms,
 }
 
 
