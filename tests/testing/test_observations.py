@@ -239,6 +239,19 @@ def test_order_of_a_public_log_is_free():
     assert_passes(Ledger, exclude=["rebind", "write", "count"], clients=2, calls=1, schedules=100)
 
 
+def test_public_memo_table_may_be_filled_twice():
+    class Memo:
+        def __init__(self):
+            self.entries, self._stamps = {}, itertools.count()
+
+        def get(self, name: str) -> str:
+            if name not in self.entries:
+                self.entries[name] = name.upper(), next(self._stamps)
+            return self.entries[name][0]
+
+    assert_passes(Memo, clients=2, calls=1, schedules=100)
+
+
 def test_account_shows_the_mistake_in_a_method_that_always_raises():
     class Misspelt(Names):
         def show(self):

@@ -76,11 +76,16 @@ def read_public_data(instance: object, assigned: Container[str]) -> dict[str, Fi
 
 
 def _is_plain(value: Any, depth: int = 2) -> bool:
-    """Return whether a value is small, and consists only of numbers, strings and built-in containers."""
+    """Return whether a value is small, and consists only of numbers, strings and built-in containers.
+
+    A mapping of tuples is not: it is likely a memo table, whose entries may rightly be computed twice.
+    """
     cls = type(value)
     if cls in (NoneType, bool, int, float, str, bytes):
         return True
     if cls not in (*_MAPPINGS, *_SEQUENCES) or len(value) > _MAX_ITEMS or not depth:
+        return False
+    if cls in _MAPPINGS and any(type(item) is tuple for item in value.values()):
         return False
     return all(_is_plain(item, depth - 1) for item in (*value, *(value.values() if cls in _MAPPINGS else ())))
 
