@@ -19,7 +19,7 @@ _WAIT_WORDS: Final = frozenset({"waits", "waited", "contended", "contention", "c
 _WAIT_VERBS: Final = frozenset({"wait", "blocked", "queued"})
 """These name a statistic only together with one of the measures."""
 _MEASURES: Final = frozenset({"count", "total", "time", "seconds", "ms", "ns", "duration", "max"})
-_IN_PROGRESS_WORDS: Final = frozenset({"waiting", "waiters", "tasks", "flight", "inflight"})
+_IN_PROGRESS_WORDS: Final = frozenset({"waiting", "waiters", "pending", "tasks", "flight", "inflight"})
 
 
 class VolatileFieldsFound(ControlFlow):
