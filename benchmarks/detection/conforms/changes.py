@@ -31,11 +31,13 @@ def find_changing_params(model: type[Model], mutant: type[Model]) -> dict[str, A
 
     They are the model's defaults. A mutant's own defaults are tried only then, because some only set one.
     """
+    if mutant.network != model.network:
+        mutant = type(mutant.__name__, (mutant,), {"network": model.network})
     defaults = model().params
     has_own_defaults = not defaults.items() <= mutant().params.items()
     for params in (defaults, {}) if has_own_defaults else ({},):
         try:
-            instance = type(mutant.__name__, (mutant,), {"network": model.network})(**params)
+            instance = mutant(**params)
         except ModelError:  # it cannot have the model's size
             continue
         for limit in STATE_LIMITS:

@@ -159,7 +159,8 @@ def run(model_name: str, class_name: str, params: str) -> tuple[int, str]:
     """Return an exit code as the command line would, and the output, whose last line is the CPU time."""
     base = model_class(model_name)
     implementation = next(cls for cls in (base, *base.mutants) if cls.__name__ == class_name)
-    implementation = type(class_name, (implementation,), {"network": base.network})
+    if implementation.network != base.network:
+        implementation = type(class_name, (implementation,), {"network": base.network})
     model = Machine(base())
     steps = {*FAULTS, *(one.name for kind in ("action", "receive") for one in base().declared(kind))}
     create = partial(Adapter, Machine(implementation(**json.loads(params))), model, steps)
