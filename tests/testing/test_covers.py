@@ -177,7 +177,7 @@ def test_pass_outside_pytest_prints_its_account(capsys) -> None:
 @pytest.mark.slow
 def test_default_budget_follows_the_settings_of_hypothesis() -> None:
     summary = summarise(model_class("two_phase_commit"), TwoPhaseCommitAdapter)
-    assert f"beyond the budget of {20 * settings().max_examples:,} steps" in summary
+    assert f"beyond the budget of {10 * settings().max_examples:,} steps" in summary
 
 
 class TwoPhaseCommitAdapter:

@@ -73,7 +73,7 @@ def conforms(
         steps: The maximum number of steps in a run. Only a run to an action that needs more is longer.
         cover: What to cover: "actions", "paths" or "transitions". Each includes those before it.
         budget: The steps of all covering runs together. By default it is `steps` times Hypothesis's
-            `max_examples`, so 2,000, and more if the actions need it.
+            `max_examples`, so 2,000; actions may then need more, and transitions end at half of it.
         allow_vacuous: Pass even if no step was taken, or nothing was compared after a step.
         strict: The opposite: fail also if the account has a warning, or leaves something out.
 

@@ -89,7 +89,7 @@ def _find_missed_share(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
     if options.kind == "actions":
         return
     if missed := share.total - share.covered:
-        reason, remedy = f"beyond the budget of {plural(options.budget, 'step')}", _raise_budget()
+        reason, remedy = f"beyond the budget of {plural(cover.budget, 'step')}", _raise_budget()
         if not cover.is_out_of_budget and options.length is not None:
             reason, remedy = (
                 f"more than {plural(options.length, 'step')} deep",

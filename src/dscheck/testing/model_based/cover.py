@@ -36,7 +36,7 @@ class CoverOptions:
     budget: int
     """The steps of all runs together. It also limits the search."""
     is_budget_firm: bool = True
-    """If not, the runs that cover the actions may exceed it."""
+    """If not, the runs for actions may exceed it, and those for transitions end at half of it."""
     depth: int | None = None
     """No run is longer, and nothing deeper is searched."""
     length: int | None = None
@@ -75,7 +75,7 @@ class Cover:
         self.taken_actions: set[str] = set()
         self.taken_paths: set[Call] = set()
         self.taken_transitions: set[tuple[StateKey, Call]] = set()
-        self.spent = 0
+        self.budget, self.spent = options.budget, 0
         self.is_out_of_budget = False
         self._visited: set[StateKey] = set()
         limits = [limit for limit in (options.depth, options.length) if limit is not None]
@@ -118,7 +118,7 @@ class Cover:
 
     def _fits(self, walk: Walk) -> bool:
         """Return whether the budget has room for a run; if not, remember that."""
-        fits = self.spent + RESET_STEPS + len(walk.calls) <= self.options.budget
+        fits = self.spent + RESET_STEPS + len(walk.calls) <= self.budget
         self.is_out_of_budget |= not fits
         return fits
 
@@ -147,9 +147,11 @@ class Cover:
 
     def _walk_to_transitions(self) -> Iterator[Walk]:
         """If the budget cannot cover all transitions, they are sampled from all depths."""
+        if not self.options.is_budget_firm:
+            self.budget = max(self.spent, self.budget // 2)
         search, limit = self.search.first, self.max_length
         indices = [index for index in range(search.size) if limit is None or search.get_depth(index) < limit]
-        if search.report.transitions > self.options.budget:
+        if search.report.transitions > self.budget:
             Random(0).shuffle(indices)
         for index in indices:
             state = search.get_state(index)
@@ -164,7 +166,7 @@ class Cover:
         self.add(walk)
         self.spent += RESET_STEPS
         length = DEFAULT_LENGTH if self.max_length is None else self.max_length
-        length = min(length, self.options.budget - self.spent)
+        length = min(length, self.budget - self.spent)
         while calls := self._find_nearest(walk.states[-1], length - len(walk.calls)):
             start = len(walk.calls)
             for call in calls:
