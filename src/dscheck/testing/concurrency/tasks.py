@@ -117,9 +117,12 @@ class ScheduledLoop(asyncio.BaseEventLoop):
                 asyncio._set_running_loop(outer_loop)
 
     def _cancel_tasks(self) -> None:
+        pending: list[asyncio.Task[Any]] = []
         for _ in range(_MAX_CLEANUP_STEPS):
             if not self._ready:
-                for task in asyncio.all_tasks(self):
+                known = dict.fromkeys(task for task in (*pending, *self.tasks) if not task.done())
+                pending = list(known or asyncio.all_tasks(self))  # that is slow: it scans all loops
+                for task in pending:
                     task.cancel()
             if not self._ready:
                 return
