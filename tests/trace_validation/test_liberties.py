@@ -222,6 +222,11 @@ def test_words_that_follow_a_variable_need_to_change_only_once():
     assert "its values follow the variable mode" in follow(Tank, log).sentence()
 
 
+def test_a_constant_word_is_a_doubt_once_its_variable_differs():
+    log = [{"action": "fill", "x": "full"}] * 12
+    assert "its values follow the variable mode" in follow(Tank, log).sentence()
+
+
 # -- equal messages
 
 

@@ -36,7 +36,7 @@ _MAX_STATES: Final = 64
 _MIN_AGREEMENT: Final = 0.8
 _MIN_RECORDS: Final = 4
 _MIN_UNUSUAL: Final = 3
-"""Numbers and flags can agree by accident in fewer unusual values. Words need only not be constant."""
+"""Numbers and flags can agree by accident in fewer unusual values."""
 _MIN_EARLY_CHANGES: Final = 5
 """After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
 _NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
@@ -204,4 +204,6 @@ def _mostly_agrees(sightings: Sequence[_Sighting], part: str) -> bool:
     [(usual, _)] = Counter(repr(one.value) for one in sightings).most_common(1)
     unusual = [one.parts[part] for one in sightings if repr(one.value) != usual]
     are_words = all(isinstance(one.value, str) and one.value.isalpha() for one in agreeing)
-    return bool(unusual) if are_words else sum(unusual) >= max(_MIN_UNUSUAL, 2 * len(unusual) / 3)
+    if are_words:  # a constant word counts only if the model's value is not constant too
+        return bool(unusual) or len(agreeing) < len(sightings)
+    return sum(unusual) >= max(_MIN_UNUSUAL, 2 * len(unusual) / 3)
