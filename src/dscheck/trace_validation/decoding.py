@@ -39,14 +39,17 @@ class _Renderer:
         self._results: defaultdict[Callable[[Any], Any], dict[int, Any]] = defaultdict(dict)
         """By function and id of its argument. The states keep the arguments alive."""
         self._sorted: dict[int, list[Any]] = {}
-        """The members of sets, by the id of the cell's value."""
+        self._texts: dict[int, str] = {}
+        """The members of sets, and their text, by the id of the cell's value."""
 
     def format(self, cell: Cell, value: Any) -> str:
         if isinstance(cell, Collection) and cell.universe is not None:
             members = decode(cell, value)
             return f"{{{', '.join(format_value(one) for one in cell.universe if one in members)}}}"
         if isinstance(cell, Collection) or type(value) is frozenset:
-            return f"{{{', '.join(self._map(format_value, self._sort(cell, value)))}}}"
+            if id(value) not in self._texts:
+                self._texts[id(value)] = ", ".join(self._map(format_value, self._sort(cell, value)))
+            return f"{{{self._texts[id(value)]}}}"
         if isinstance(value, LongItems):
             return f"[{', '.join(text[1:-1] for text in self._map(repr, value.chunks))}]"
         return format_value(decode(cell, value))
@@ -63,9 +66,10 @@ class _Renderer:
 
     def _sort(self, cell: Cell, value: Any) -> list[Any]:
         if id(value) not in self._sorted:
-            members = list(decode(cell, value))
-            keys = members if {*map(type, members)} in ({int}, {str}) else self._map(order, members)
-            self._sorted[id(value)] = [members[i] for i in sorted(range(len(members)), key=keys.__getitem__)]
+            members = [place.key for place in value] if isinstance(cell, Collection) else list(value)
+            is_plain = {*map(type, members)} in ({int}, {str})
+            members.sort(key=None if is_plain else lambda member: self._map(order, [member])[0])
+            self._sorted[id(value)] = members
         return self._sorted[id(value)]
 
     def _map(self, function: Callable[[Any], Any], items: Sequence[Any]) -> list[Any]:

@@ -8,7 +8,7 @@ merely not merged.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
-from functools import cached_property
+from functools import cached_property, reduce
 from itertools import chain
 from typing import Any, Final
 
@@ -16,8 +16,9 @@ from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.sequences import Items, MethodCall
 
 CHUNK_SIZE: Final = 128
-_BUCKETS: Final = 251
-"""A prime, because places are hashed by their addresses."""
+_ROWS: Final = 43
+_COLUMNS: Final = 47
+"""Primes, because places are hashed by their addresses."""
 
 
 class _Chunk(Items):
@@ -133,39 +134,37 @@ def _has_int_bounds(part: slice) -> bool:
 
 
 class LargeMembers:
-    """The places of a large set's members, in buckets by their hashes."""
+    """The places of a large set's members, in a table of buckets by their hashes."""
 
-    __slots__ = ("_buckets", "_length")
+    __slots__ = ("_length", "_rows")
 
-    def __init__(self, buckets: tuple[frozenset[Place], ...], length: int) -> None:
-        self._buckets, self._length = buckets, length
-
-    @classmethod
-    def split(cls, members: frozenset[Place]) -> LargeMembers:
-        buckets: list[list[Place]] = [[] for _ in range(_BUCKETS)]
-        for place in members:
-            buckets[hash(place) % _BUCKETS].append(place)
-        return cls(tuple(map(frozenset, buckets)), len(members))
+    def __init__(self, rows: tuple[tuple[frozenset[Place], ...], ...], length: int) -> None:
+        self._rows, self._length = rows, length
 
     def __len__(self) -> int:
         return self._length
 
     def __iter__(self) -> Iterator[Place]:
-        return chain.from_iterable(self._buckets)
+        return chain.from_iterable(chain.from_iterable(self._rows))
 
     def __contains__(self, place: object) -> bool:
-        return place in self._buckets[hash(place) % _BUCKETS]
+        return place in self._rows[hash(place) % _ROWS][hash(place) % _COLUMNS]
 
     def __eq__(self, other: object) -> bool:
-        return type(other) is LargeMembers and self._buckets == other._buckets
+        return type(other) is LargeMembers and self._rows == other._rows
 
     def __hash__(self) -> int:
-        return hash(self._buckets)
+        return hash(self._rows)
 
     def toggle(self, place: Place) -> LargeMembers:
-        buckets, number = list(self._buckets), hash(place) % _BUCKETS
-        buckets[number] ^= {place}
-        return LargeMembers(tuple(buckets), self._length + (1 if place in buckets[number] else -1))
+        row, column = hash(place) % _ROWS, hash(place) % _COLUMNS
+        rows, buckets = list(self._rows), list(self._rows[row])
+        buckets[column] ^= {place}
+        rows[row] = tuple(buckets)
+        return LargeMembers(tuple(rows), self._length + (1 if place in buckets[column] else -1))
+
+
+_NO_MEMBERS: Final = LargeMembers(((frozenset(),) * _COLUMNS,) * _ROWS, 0)
 
 
 def toggle_member(members: frozenset[Place] | LargeMembers, place: Place) -> frozenset[Place] | LargeMembers:
@@ -174,4 +173,4 @@ def toggle_member(members: frozenset[Place] | LargeMembers, place: Place) -> fro
         large = members.toggle(place)
         return large if len(large) > CHUNK_SIZE else frozenset(large)
     members ^= {place}
-    return LargeMembers.split(members) if len(members) > CHUNK_SIZE else members
+    return reduce(LargeMembers.toggle, members, _NO_MEMBERS) if len(members) > CHUNK_SIZE else members
