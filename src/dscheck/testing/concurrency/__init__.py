@@ -3,7 +3,7 @@
 decorators          the public API
 trials              the test driver: plans the phases, generates programs
 budget              counts work, so that a verdict is repeatable
-enumeration         checks each pair of calls in each small state, which `states` tells apart
+enumeration         checks each pair of calls in each small state, which `states` distinguishes
 pairs               the schedules of a pair with one preemption, and their reduction
 members             the methods, properties and context managers that clients can use
 object_graph        the classes that the object is made of

@@ -6,8 +6,12 @@ from time import monotonic, process_time
 from typing import Final
 
 _RUN_SECONDS: Final = 900e-6
-_STEP_SECONDS: Final = 15e-6
-_LOOP_SECONDS: Final = 1e-3
+_STEP_SECONDS: Final = 40e-6
+_LOOP_SECONDS: Final = 600e-6
+_FINGERPRINT_SECONDS: Final = 120e-6
+_ITEM_SECONDS: Final = 3e-6
+_CASE_SECONDS: Final = 15e-6
+_PROGRAM_SECONDS: Final = 10e-3
 _CPU_FACTOR: Final = 4
 """A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
 _WALL_CLOCK_FACTOR: Final = 10
@@ -28,6 +32,18 @@ class Work:
     def add_run(self, steps: int, *, has_loop: bool) -> None:
         """Count one run of a program, in which threads passed this many scheduling points."""
         self.seconds += _RUN_SECONDS + steps * _STEP_SECONDS + (_LOOP_SECONDS if has_loop else 0.0)
+
+    def add_fingerprint(self, items: int) -> None:
+        """Count a fingerprint of this length."""
+        self.seconds += _FINGERPRINT_SECONDS + items * _ITEM_SECONDS
+
+    def add_cases(self, count: int) -> None:
+        """Count the ranking of this many pairs of calls."""
+        self.seconds += count * _CASE_SECONDS
+
+    def add_program(self) -> None:
+        """Count the generation of one program by Hypothesis."""
+        self.seconds += _PROGRAM_SECONDS
 
     def limit_time(self, seconds: float) -> None:
         """Spend all budgets once the test has taken far longer than these nominal seconds should."""

@@ -29,6 +29,7 @@ from dscheck.testing.concurrency.operations import (
     Opaque,
     split_call,
     take_snapshot,
+    takes_result,
 )
 from dscheck.testing.concurrency.result_contents import add_contents, format_contents
 from dscheck.testing.concurrency.tasks import ScheduledLoop
@@ -146,7 +147,7 @@ class Client:
     async def _invoke(self, index: int, call: MethodCall) -> tuple[Any, Any]:
         """Return the result of a call, and the context manager that it came from, if any."""
         name, arguments, keywords = split_call(call)
-        if self._last is LAST and any(value is LAST for value in (*arguments, *keywords.values())):
+        if self._last is LAST and takes_result(call):
             return LAST, None  # the client has no result to pass yet
         if name == ITERATE:
             return self._iterate(), None

@@ -2,35 +2,35 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Mapping, Sequence
 from itertools import product
-from statistics import median_low
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.operations import CallRecord, MethodCall, Program, are_equivalent
-from dscheck.testing.concurrency.pairs import Footprint, PairChoices, ProbeChoices, list_independent
+from dscheck.testing.concurrency.footprints import Footprint, Rank, overlaps, rank_preemptions
+from dscheck.testing.concurrency.operations import (
+    CallRecord,
+    MethodCall,
+    Program,
+    are_equivalent,
+    takes_result,
+)
+from dscheck.testing.concurrency.pairs import PairChoices
+from dscheck.testing.concurrency.probes import Prefix, Probe, Prober, interleave
 from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed
-from dscheck.testing.concurrency.states import Fingerprint, take_fingerprint
 from dscheck.testing.concurrency.statistics import Coverage
 
-_T = TypeVar("_T")
-
 _MAX_PREFIX: Final = 2
-_PROBE_SHARE: Final = 0.3
+_PROBE_SHARE: Final = 0.35
 """The part of the budget that may go to finding states."""
 _FAILURE_SHARE: Final = 0.25
 """After the first failure, the part of the remaining budget that may go to finding others."""
 _MAX_OBSERVED: Final = 6
 """For each pair of methods, the number of unexpected final states that are examined with a third call."""
-_ITEM_SECONDS: Final = 1.5e-6
-"""The nominal work of one item of a fingerprint."""
-
-Prefix = tuple[int, ...]
-"""Calls, by their numbers."""
+_DELAYS: Final = {Rank.CONFLICTING: 1, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
+"""The first case of a class gets to the preemptions of a rank when this many have got to the conflicting."""
 
 
 class _Case(NamedTuple):
@@ -41,22 +41,13 @@ class _Case(NamedTuple):
     second: int
 
 
-@dataclass(frozen=True)
-class _Probe:
-    """One call that has run alone in a state."""
+class _Task(NamedTuple):
+    """The preemptions of a case, up to a rank."""
 
-    state: Hashable | None
-    """The resulting state, or None if the call did not end."""
-    is_complete: bool
-    """Whether equal values of `state` are certain to be the same state."""
-    behaviour: Hashable
-    """Roughly the path that it took. Cases with new behaviours come first."""
-    footprint: Footprint | None
-    is_atomic: bool
-    unlocked_steps: int
-    """The number of steps before which it held no thread lock."""
-    name_count: int
-    """The number of known names at the time, on which choices and fingerprints depend."""
+    case: _Case
+    rank: Rank
+    is_required: bool
+    """Whether the pair of methods counts as covered only after this."""
 
 
 class _Run(NamedTuple):
@@ -66,6 +57,8 @@ class _Run(NamedTuple):
 
 class PairSearch:
     """Checks pairs of calls with one preemption, and collects a failure for each pair of methods.
+
+    Cases in which the calls behave alike form a class. One case of each class is checked before the second.
 
     Args:
         subject: The object.
@@ -84,229 +77,186 @@ class PairSearch:
         self.failures: dict[frozenset[str], ProgramFailed] = {}
         self._subject, self._checker, self._max_calls = subject, checker, max_calls
         self._calls = [call for examples in calls.values() for call in examples]
-        self._keys = [repr(call[1:2]) for call in self._calls]
-        """The first argument of each call, which is often a key."""
-        self._probes: dict[tuple[Prefix, int], _Probe] = {}
-        self._sequential: dict[_Case, _Run] = {}
+        self._prober = Prober(subject, checker, self._calls)
+        self._ranks: dict[tuple[int, int, bool], list[Rank]] = {}
         self._waits: dict[int, bool] = {}
-        """For a call whose first step acquires a lock, whether it waits there while the lock is held."""
-        self._observed: Counter[frozenset[str]] = Counter()
+        """For the behaviour of a call, whether it waits at its first lock while that is held."""
+        self._checked: dict[_Case, Rank] = {}
+        """The rank up to which the preemptions of a case have run."""
+        self._sequential: dict[_Case, _Run] = {}
+        self._observed: defaultdict[frozenset[str], set[Hashable]] = defaultdict(set)
 
     def run(self, budget: Budget) -> Coverage:
         """Search until all cases are checked or the budget is spent."""
-        work, numbers = self._subject.work, range(len(self._calls))
-        probing = Budget(work, budget.remaining * _PROBE_SHARE)
-        prefixes, state_count = self._find_states(probing)
-        cases = list(map(_Case._make, product(prefixes, numbers, numbers)))
-        usual = median_low(probe.unlocked_steps for probe in self._probes.values())
-        # a call that does more without a lock than most others is the likeliest to have a race
-        cases.sort(key=lambda case: self._probes[case.prefix, case.first].unlocked_steps <= usual)
-        cases = _interleave(cases, self._classify)
-        checked: list[_Case] = []
+        work, depth = self._subject.work, min(_MAX_PREFIX, self._max_calls - 1)
+        probes, state_count = self._prober.find_states(depth, Budget(work, budget.remaining * _PROBE_SHARE))
+        cases = self._list_cases(probes)
+        work.add_cases(len(cases))
+        tasks, name_count = self._plan(cases), self._subject.scope.name_count
         is_failing = False
-        for case in cases:
+        for case, rank, _ in tasks:
             if self.failures and not is_failing:
                 budget, is_failing = Budget(work, budget.remaining * _FAILURE_SHARE), True
-            if budget.is_spent:
-                break
-            if self._name_pair(case) not in self.failures:
+            is_current = name_count == self._subject.scope.name_count
+            if not self._needs_runs(*cases[case], -1, Rank.LOCKED) and (is_current or budget.is_spent):
+                self._checked[case] = Rank.LOCKED
+            elif not budget.is_spent and self._name_pair(case) not in self.failures:
                 try:
-                    if self._check_case(case, budget):
-                        checked.append(case)
+                    self._check_case(case, rank, budget)
                 except ProgramFailed as failure:
                     self.failures[self._name_pair(case)] = self._shrink(case, failure)
         names = {call[0] for call in self._calls}
-        ordered = {(self._calls[case.first][0], self._calls[case.second][0]) for case in checked}
+        required = (task for task in tasks if task.is_required)
+        missed = {self._name_pair(case) for case, rank, _ in required if self._checked.get(case, -1) < rank}
         return Coverage(
-            pairs=len({frozenset(pair) for pair in ordered if pair[::-1] in ordered}),
+            pairs=len(set(map(self._name_pair, self._checked)) - missed),
             all_pairs=len(names) * (len(names) + 1) // 2,
-            cases=len(checked),
-            all_cases=state_count * len(numbers) ** 2,
-            states=state_count,
+            cases=sum(rank is Rank.LOCKED for rank in self._checked.values()),
+            all_cases=len(cases),
+            states=len(probes),
+            all_states=state_count,
         )
 
-    def _find_states(self, budget: Budget) -> tuple[list[Prefix], int]:
-        """Return a shortest prefix of each state in which all calls have run, and the number of all found."""
-        numbers, depth = range(len(self._calls)), min(_MAX_PREFIX, self._max_calls - 1)
-        for number in numbers:  # a first run finds the names that the call writes, and the globals it uses
-            self._probe((), number)
-        self._probes.clear()
-        initial = PairChoices(0, None, self._observe)
-        self._subject.run_concurrently([], initial)
-        seen: Counter[Hashable] = Counter([(initial.final, 0.0)])
-        level: list[Prefix] = [()]
-        probed: list[Prefix] = []
-        found = 1
-        while level:
-            longer: dict[Prefix, Hashable] = {}
-            for prefix in level:
-                if prefix and budget.is_spent:
-                    break
-                for number in numbers:
-                    probe = self._probe(prefix, number)
-                    if probe.state is None or len(prefix) == depth:
-                        continue
-                    if not seen[probe.state] or not probe.is_complete:
-                        path = tuple(self._calls[one][0] for one in (*prefix, number))
-                        longer[*prefix, number] = None if seen[probe.state] else path
-                    seen[probe.state] += 1
-                probed.append(prefix)
-            level = _interleave(longer, longer.__getitem__)
-            found += len(level)
-        return probed, found
+    def _list_cases(self, probes: Mapping[Prefix, Sequence[Probe]]) -> dict[_Case, tuple[Probe, Probe]]:
+        """Return the cases. Of states that differ only in parts which neither call uses, the first counts."""
+        cases: dict[tuple[Probe, Probe], _Case] = {}
+        for prefix, row in probes.items():
+            for first, second in product(range(len(row)), repeat=2):
+                if (pair := (row[first], row[second])) not in cases:
+                    cases[pair] = _Case(prefix, first, second)
+        return {case: pair for pair, case in cases.items()}
 
-    def _probe(self, prefix: Prefix, number: int) -> _Probe:
-        subject, name_count = self._subject, self._subject.scope.name_count
-        if (known := self._probes.get((prefix, number))) and known.name_count == name_count:
-            return known
-        program = [[self._calls[one] for one in (*prefix, number)], []]
-        choices = ProbeChoices(len(prefix) + 1, self._observe)
-        operations = self._checker.run_alone(program, choices)
-        final, last = choices.final, operations[-1]
-        states = [*choices.states.values(), *filter(None, [final])]
-        is_complete = all(state.is_complete for state in states) and not subject.own_work.total()
-        is_alone = final is not None and choices.is_alone and not subject.own_work.total()
-        footprint = None
-        if final and choices.states and is_alone and is_complete and not subject.has_loop:
-            footprint = Footprint(choices.states, final)
-        earlier = self._probes.get((prefix[:-1], prefix[-1])) if prefix else None
-        state = (final, last.end_time) if final else None
-        is_changed = states[0] != final if choices.states else earlier and earlier.state != state
-        probe = self._probes[prefix, number] = _Probe(
-            state,
-            is_complete,
-            (last.call[0], len(choices.alternatives), is_changed, _classify_outcome(last)),
-            footprint,
-            is_atomic=is_alone and not choices.alternatives,
-            unlocked_steps=sum(not state.held for state in choices.states.values()),
-            name_count=name_count,
-        )
-        return probe
+    def _plan(self, cases: Mapping[_Case, tuple[Probe, Probe]]) -> list[_Task]:
+        """Return the tasks, those that are likeliest to fail first."""
+        keys = [repr(call[1:2]) for call in self._calls]  # the first argument is often a key
+        counts: Counter[Hashable] = Counter()
+        rounds: defaultdict[int, list[_Task]] = defaultdict(list)
+        for case, (first, second) in cases.items():
+            kind = first.behaviour, second.behaviour, keys[case.first] == keys[case.second]
+            counts[kind] += 1
+            ranks = sorted({*self._rank(first, second), Rank.LOCKED} - {Rank.INDEPENDENT})
+            for rank in ranks:
+                is_required = counts[kind] == 1 and rank is ranks[0]
+                rounds[counts[kind] * _DELAYS[rank]].append(_Task(case, rank, is_required))
+        return [
+            task
+            for _, tasks in sorted(rounds.items())
+            for task in interleave(tasks, lambda task: (task.case.first, task.case.second))
+        ]
 
-    def _observe(self, instance: object, locks: list[object]) -> Fingerprint:
-        fingerprint = take_fingerprint(instance, locks, self._subject.scope)
-        self._subject.work.seconds += len(fingerprint.data) * _ITEM_SECONDS
-        return fingerprint
+    def _needs_runs(self, first: Probe, second: Probe, done: int, limit: Rank) -> bool:
+        """Return whether a case may have a preemption with a rank above `done`, up to `limit`."""
+        return not first.footprint.is_alone or any(done < rank <= limit for rank in self._rank(first, second))
 
-    def _classify(self, case: _Case) -> Hashable:
-        first, second = (self._probes[case.prefix, number].behaviour for number in case[1:])
-        return first, second, self._keys[case.first] == self._keys[case.second]
+    def _rank(self, first: Probe, second: Probe) -> list[Rank]:
+        key = first.behaviour, second.behaviour, self._waits.get(second.behaviour, False)
+        if key not in self._ranks:
+            self._ranks[key] = rank_preemptions(first.footprint, second.footprint, second_waits=key[2])
+        return self._ranks[key]
 
     def _name_pair(self, case: _Case) -> frozenset[str]:
-        return frozenset(self._calls[number][0] for number in case[1:])
+        return frozenset((self._calls[case.first][0], self._calls[case.second][0]))
 
     def _build_program(self, case: _Case) -> list[list[MethodCall]]:
         return [[self._calls[one] for one in (*case.prefix, case.first)], [self._calls[case.second]]]
 
-    def _check_case(self, case: _Case, budget: Budget) -> bool:
-        """Run each preemption that may matter, and return whether the budget sufficed."""
-        first, second = (self._probe(case.prefix, number) for number in case[1:])
-        if first.is_atomic:
-            return True
-        footprints = (first.footprint, second.footprint) if first.footprint and second.footprint else None
-
-        def list_skipped() -> set[int]:
-            waits = self._waits.get(case.second, False)
-            return list_independent(*footprints, second_waits=waits) if footprints else set()
-
-        skipped = list_skipped()
-        if footprints and skipped >= footprints[0].before.keys():
-            return True
-        program = self._build_program(case)
-        oracle = self._checker.begin(program)
-        sequential = self._sequential[case] = self._run(
-            program, PairChoices(len(program[0]), None, self._observe)
-        )
-        self._checker.check_run(program, oracle, *sequential)
-        runs: dict[tuple[int, int], _Run] = {}
-        for preemption in sequential.choices.alternatives:
-            if budget.is_spent:
-                return False
-            if preemption[0] in skipped:
-                continue
-            run = self._run(program, PairChoices(len(program[0]), preemption, self._observe))
-            self._checker.check_run(program, oracle, *run)
-            runs[preemption] = run
-            if footprints and case.second not in self._waits:
-                self._note_waiting(case.second, footprints[0].before.get(preemption[0]), footprints[1], run)
-                skipped = list_skipped()
-        self._checker.end(oracle)
-        for preemption, run in runs.items():
-            self._examine_final_state(case, preemption, run)
-        if first.name_count != self._subject.scope.name_count:  # there are new scheduling points
+    def _check_case(self, case: _Case, limit: Rank, budget: Budget) -> None:
+        """Run the preemptions up to a rank, and note that in `_checked` if the budget suffices."""
+        done, name_count = self._checked.get(case, -1), self._subject.scope.name_count
+        first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
+        if self._needs_runs(first, second, done, limit):
+            program = self._build_program(case)
+            oracle = self._checker.begin(program)
+            sequential = self._run_sequentially(case)
+            self._checker.check_run(program, oracle, *sequential)
+            indexes = sorted({index for index, _ in sequential.choices.alternatives})
+            runs: dict[tuple[int, int], _Run] = {}
+            for preemption in sequential.choices.alternatives:
+                ranks, point = self._rank(first, second), indexes.index(preemption[0])
+                if not done < (ranks[point] if point < len(ranks) else Rank.UNLOCKED) <= limit:
+                    continue
+                if budget.is_spent:
+                    return
+                run = self._run(program, PairChoices(len(program[0]), preemption, self._prober.observe))
+                self._checker.check_run(program, oracle, *run)
+                runs[preemption] = run
+                self._note_waiting(first.footprint, point, second, run, sequential)
+            self._checker.end(oracle)
+            for preemption, run in runs.items():
+                self._examine_final_state(case, preemption, run)
+        if name_count == self._subject.scope.name_count:
+            self._checked[case] = max(limit, self._checked.get(case, limit))
+        else:  # there are new scheduling points
             self._sequential.clear()
-            self._waits.clear()
-            return self._check_case(case, budget)
-        return True
+            self._checked.pop(case, None)
+            self._check_case(case, limit, budget)
 
-    def _note_waiting(self, number: int, state: Fingerprint | None, footprint: Footprint, run: _Run) -> None:
-        """Learn from a run whether a call waits in its first step. Before it, the call has read no state."""
-        if state and footprint.first_lock in state.held:
+    def _note_waiting(self, first: Footprint, point: int, second: Probe, run: _Run, sequential: _Run) -> None:
+        """Learn from a run whether a call waits at its first lock, and then does as in a sequential run."""
+        entry = second.footprint.entry
+        if not entry or second.behaviour in self._waits or not first.is_exact or first.hands_over:
+            return
+        if entry.lock in first.points[point].locks & first.acquired and not overlaps(
+            first.end.changed, entry.used
+        ):
             ends = {call.client: call.completed for call in run.operations}
-            is_later = ends[0] is not None and (ends.get(1) or 0) > ends[0]
-            self._waits[number] = is_later and run.choices.preempting_choices == 2
+            self._waits[second.behaviour] = (
+                ends[0] is not None
+                and (ends.get(1) or 0) > ends[0]
+                and run.choices.preempting_choices == entry.choices + 1
+                and run.choices.final == sequential.choices.final
+            )
 
     def _run(self, program: Program, choices: PairChoices) -> _Run:
         return _Run(choices, self._subject.run_concurrently(program, choices))
 
     def _run_sequentially(self, case: _Case) -> _Run:
         if case not in self._sequential:
-            choices = PairChoices(len(case.prefix) + 1, None, self._observe)
+            choices = PairChoices(len(case.prefix) + 1, None, self._prober.observe)
             self._sequential[case] = self._run(self._build_program(case), choices)
         return self._sequential[case]
 
     def _examine_final_state(self, case: _Case, preemption: tuple[int, int], run: _Run) -> None:
         """If no sequential order leaves this state with these results, look for a call that shows it."""
-        pair, final = self._name_pair(case), run.choices.final
-        if final is None or self._observed[pair] >= _MAX_OBSERVED:
+        observed, final = self._observed[self._name_pair(case)], run.choices.final
+        if final is None or len(observed) >= _MAX_OBSERVED or final.key in observed:
             return
+        unexpected: set[str] = set()
         for order, clients in ((case, (0, 1)), (_Case(case.prefix, case.second, case.first), (1, 0))):
             other = self._run_sequentially(order)
-            if other.choices.final == final and are_equivalent(
+            if (expected := other.choices.final) and are_equivalent(
                 _list_outcomes(run, (0, 1), len(case.prefix)),
                 _list_outcomes(other, clients, len(case.prefix)),
             ):
-                return
+                if expected.key == final.key:
+                    return
+                unexpected |= final.list_differences(expected)
+                unexpected.update(name for name, _ in final.held ^ expected.held)
         client = max(run.operations, key=lambda call: call.completed or 0).client
         if len(self._build_program(case)[client]) >= self._max_calls:
             return
-        self._observed[pair] += 1
-        for call in self._calls:
-            program = self._build_program(case)
-            program[client].append(call)
-            oracle = self._checker.begin(program)
-            choices = PairChoices(len(case.prefix) + 1, preemption)
-            self._checker.check_run(program, oracle, *self._run(program, choices))
-            self._checker.end(oracle)
+        observed.add(final.key)
+        for number, call in enumerate(self._calls):
+            if not unexpected or overlaps(unexpected, self._prober.used_names[number]):
+                program = self._build_program(case)
+                program[client].append(call)
+                oracle = self._checker.begin(program)
+                choices = PairChoices(len(case.prefix) + 1, preemption)
+                self._checker.check_run(program, oracle, *self._run(program, choices))
+                self._checker.end(oracle)
 
     def _shrink(self, case: _Case, failure: ProgramFailed) -> ProgramFailed:
         """Return a failure of the same pair of methods with a shorter prefix, or else this one."""
-        self._observed[self._name_pair(case)] = 0
+        self._observed[self._name_pair(case)].clear()
         budget = Budget(self._subject.work, 1.0)
         for position in range(len(case.prefix)):
             shorter = case._replace(prefix=case.prefix[:position] + case.prefix[position + 1 :])
+            self._checked.pop(shorter, None)
             try:
-                self._check_case(shorter, budget)
+                self._check_case(shorter, Rank.LOCKED, budget)
             except ProgramFailed as smaller:
                 return self._shrink(shorter, smaller)
         return failure
-
-
-def _interleave(items: Iterable[_T], classify: Callable[[_T], Hashable]) -> list[_T]:
-    """Return the first item of each class, then the second of each, and so on."""
-    counts: Counter[Hashable] = Counter()
-    rounds: dict[int, list[_T]] = {}
-    for item in items:
-        key = classify(item)
-        rounds.setdefault(counts[key], []).append(item)
-        counts[key] += 1
-    return [item for members in rounds.values() for item in members]
-
-
-def _classify_outcome(call: CallRecord) -> Hashable:
-    result = call.result
-    is_plain = type(result) in (bool, int, list, tuple, dict, set, str)
-    return call.completed is None, type(call.error).__name__, type(result).__name__, is_plain and bool(result)
 
 
 def _list_outcomes(run: _Run, clients: Sequence[int], prefix_length: int) -> list[object]:

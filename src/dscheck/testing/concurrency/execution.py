@@ -24,12 +24,11 @@ from dscheck.testing.concurrency.final_state import FinalValue, read_public_data
 from dscheck.testing.concurrency.operations import (
     AWAIT,
     EXIT,
-    LAST,
     CallRecord,
     MethodCall,
     Program,
     format_call,
-    split_call,
+    takes_result,
 )
 from dscheck.testing.concurrency.patched_clocks import random_seeds
 from dscheck.testing.concurrency.result_fields import hide_fields
@@ -330,14 +329,12 @@ class ProgramRun:
     def _create_client(self, number: int) -> Client:
         current_actor.set(f"client {number + 1}")
         subject = self._subject
-        parts = (split_call(call) for call in self._program[number])
-        uses_last = any(value is LAST for _, values, named in parts for value in (*values, *named.values()))
         return Client(
             self.instance,
             loop=self._loop,
             loop_members=None if subject.are_tasks else subject.loop_members,
             enters_contexts=subject.enters_contexts,
-            keeps_results=uses_last,
+            keeps_results=any(map(takes_result, self._program[number])),
         )
 
     async def _run_client(self, number: int) -> None:

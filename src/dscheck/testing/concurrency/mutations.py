@@ -12,6 +12,7 @@ _MUTATORS: Final = frozenset(
     name
     for cls, constant in ((list, tuple), (set, frozenset))
     for name in set(vars(cls)) - set(vars(constant)) - {"copy"}
+    if not name.startswith("__")
 ) | {"setdefault", "popitem", "appendleft", "popleft", "move_to_end"}
 
 

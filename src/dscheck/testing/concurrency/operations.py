@@ -111,6 +111,12 @@ class CallRecord:
         )
 
 
+def takes_result(call: MethodCall) -> bool:
+    """Return whether an argument of a call is the client's last result."""
+    _, arguments, keywords = split_call(call)
+    return any(value is LAST for value in (*arguments, *keywords.values()))
+
+
 def format_call(call: MethodCall) -> str:
     """Format a call as Python code, such as `put('a', 1)` or `[2]`."""
     name, arguments, keywords = split_call(call)

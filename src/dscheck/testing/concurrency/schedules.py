@@ -13,9 +13,11 @@ from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from random import Random
+from types import FrameType
 from typing import Final, TypeVar
 
 from dscheck.testing.concurrency.operations import CallRecord
+from dscheck.testing.concurrency.scheduling_points import SchedulingPoints
 
 Schedule = tuple[tuple[int, int], ...]
 """The deviations from the default scheduler: pairs of a choice's index and the option to take there."""
@@ -34,6 +36,9 @@ EVENT: Final = "(event)"
 
 class Choices:
     """Makes the scheduling choices of one run according to a schedule, and logs the alternatives."""
+
+    on_instruction: Callable[[FrameType, SchedulingPoints], None] | None = None
+    """If set, it is called just before each traced instruction runs."""
 
     def __init__(self, schedule: Schedule = ()) -> None:
         self.schedule = schedule

@@ -58,14 +58,26 @@ class SchedulingPoints:
         self.reads: dict[int, str] = {}
         """Instructions that only read an attribute or a non-local variable, with its name."""
         self.writes: dict[int, str] = {}
+        self.names: dict[int, str] = {}
+        """All instructions that read or write an attribute or a non-local variable, with its name."""
+        self.truth_tests: set[int] = set()
+        """Instructions that may look whether a container is empty."""
         self.imports = False
+        follows_read = False
         for instruction in dis.get_instructions(code):
             name, offset = instruction.opname, instruction.offset
+            if name in ("TO_BOOL", "UNARY_NOT") or "_IF_TRUE" in name or "_IF_FALSE" in name:
+                self.truth_tests.add(offset)
+                if follows_read:
+                    self.unconditional.add(offset)
+            follows_read = name in _READS
             if name in _READS and not _REFLECTIVE_NAMES.intersection(code.co_names):
                 self.reads[offset] = str(instruction.argval)
             elif name not in _LOCAL_OPCODES and not name.startswith(_LOCAL_OPCODE_PREFIXES):
                 self.unconditional.add(offset)
             self.imports |= name == "IMPORT_NAME"
+            if name in _READS or name in _WRITES:
+                self.names[offset] = str(instruction.argval)
             if name in _WRITES:
                 self.writes[offset] = str(instruction.argval)
         if self.reads and not self.unconditional:  # so that even calls which only read can overlap

@@ -7,16 +7,16 @@ import gc
 import logging
 import sys
 import threading
-from collections import OrderedDict, defaultdict, deque
-from collections.abc import Iterable
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Hashable, Iterable, Mapping
 from functools import lru_cache, partial
-from itertools import islice
+from itertools import chain, islice
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any, Final, NamedTuple
 
 from dscheck.testing.concurrency.introspection import get_attributes
 from dscheck.testing.concurrency.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling_points import TEST_TOOLS, TraceScope
 
 _MAX_ITEMS: Final = 1_000
 _ATOMS: Final = frozenset({NoneType, bool, int, float, complex, str, bytes, range})
@@ -24,62 +24,118 @@ _CONTAINERS: Final = (list, tuple, deque, set, frozenset, bytearray)
 _TRANSPARENT: Final = frozenset({object, dict, OrderedDict, defaultdict, *_CONTAINERS})
 """The classes written in C whose whole state can be read."""
 _STATELESS_MODULES: Final = frozenset(
-    {
-        *("builtins", "abc", "typing", "collections", "functools", "itertools", "operator", "contextlib"),
-        *("math", "heapq", "bisect", "copy", "dataclasses", "enum", "json", "re", "time", "datetime"),
-        *("threading", "queue", "asyncio", "logging"),
-    }
+    "abc asyncio bisect builtins collections contextlib copy dataclasses datetime enum functools heapq "
+    "itertools json logging math operator queue re threading time typing".split()
 )
 """The modules of the standard library whose functions change only what they are given."""
 _OPEN_NAMES: Final = frozenset({"open", "eval", "exec", "globals", "__import__"})
 _IMMUTABLE_TYPE: Final = 1 << 8
 """The flag of a class that is written in C."""
+_TASK_LOCKS: Final = (asyncio.Lock, asyncio.Semaphore, asyncio.BoundedSemaphore)
+_SEMAPHORES: Final = (threading.Semaphore, threading.BoundedSemaphore)
+_MIXIN_MODULES: Final = frozenset({"abc", "typing", "collections.abc"})
+"""The modules whose classes have no attributes of their own."""
+OWN: Final = ""
+"""The name of the part that is in no attribute: the object's items, class or closure."""
+
+Lock = tuple[str, int]
+"""A lock, by the part that has it and its position among that part's locks."""
 
 
 class Fingerprint(NamedTuple):
     """The state of an object, and of the globals and class attributes that its code names."""
 
-    data: tuple[object, ...]
-    held: frozenset[int]
-    """The numbers of the thread locks that are held."""
+    parts: Mapping[str, tuple[object, ...]]
+    """The contents of the attributes and globals, by name. Traced code must name a part to reach it."""
+    aliases: frozenset[tuple[str, str]]
+    """The pairs of names of which the first refers to an object that is listed under the second."""
+    held: frozenset[Lock]
     is_complete: bool
     """False if some state may be hidden, such as in a file, a generator or an object written in C."""
 
+    @property
+    def key(self) -> Hashable:
+        """A value that is equal for equal states."""
+        return frozenset(self.parts.items()), self.held
 
-def take_fingerprint(instance: object, locks: list[object], scope: TraceScope) -> Fingerprint:
-    """Return the current state, without the addresses of objects.
+    def list_differences(self, other: Fingerprint) -> set[str]:
+        """Return the names of the parts that differ, apart from their locks."""
+        return {name for name in {*self.parts, *other.parts} if self.parts.get(name) != other.parts.get(name)}
 
-    `locks` numbers the locks of one run by their positions, and is extended with those that are new.
-    """
+
+class Locks:
+    """The locks that the fingerprints of one run have found. A semaphore is held if it has no permit."""
+
+    def __init__(self) -> None:
+        self._found: dict[int, tuple[Lock, Any]] = {}
+        self._counts: Counter[str] = Counter()
+
+    def add(self, part: str, lock: object) -> None:
+        if id(lock) not in self._found:
+            self._found[id(lock)] = (part, self._counts[part]), lock
+            self._counts[part] += 1
+
+    def list_held(self) -> frozenset[Lock]:
+        return frozenset([name for name, lock in self._found.values() if _is_held(lock)])
+
+
+def take_fingerprint(instance: object, locks: Locks, scope: TraceScope) -> Fingerprint:
+    """Return the current state, without the addresses of objects."""
     trace = sys.gettrace()
     sys.settrace(None)  # an ordered dict calls the `__hash__` of its keys
     try:
         walk = _Walk(scope, locks)
-        walk.add_all([instance])
-        for names in list(scope.namespaces.values()):
-            walk.add_names(names)
-        return Fingerprint(tuple(walk.data), frozenset(walk.held), walk.is_complete)
+        walk.add_variables([(OWN, instance)])
+        for namespace in list(scope.namespaces.values()):
+            walk.add_variables(walk.list_named(namespace))
+        return Fingerprint(walk.parts, frozenset(walk.aliases), locks.list_held(), walk.is_complete)
     finally:
         sys.settrace(trace)
 
 
 class _Walk:
-    """A breadth-first traversal that lists values, and numbers the other objects."""
+    """A breadth-first traversal of each variable, which lists values and numbers the other objects."""
 
-    def __init__(self, scope: TraceScope, locks: list[object]) -> None:
-        self.data: list[object] = []
-        self.held: list[int] = []
+    def __init__(self, scope: TraceScope, locks: Locks) -> None:
+        self.parts: dict[str, tuple[object, ...]] = {}
+        self.aliases: set[tuple[str, str]] = set()
         self.is_complete = not scope.imports and _OPEN_NAMES.isdisjoint(scope.used_names)
-        self._names = scope.used_names
-        self._seen: dict[int, tuple[int, object]] = {}
-        self._locks = locks
+        self._scope, self._locks = scope, locks
+        self._seen: dict[int, tuple[tuple[str, int], object]] = {}
+        """The place of each object: the name of its part, and its position there."""
+        self._name = OWN
+        self._room = _MAX_ITEMS
 
-    def add_names(self, namespace: Any) -> None:
-        """Add the variables of a module that traced code mentions."""
-        self.add_all(self._list_named(namespace))
+    def add_variables(self, variables: Iterable[tuple[str, object]]) -> None:
+        """Add each variable to the part of its name. So are the attributes of a traced object in it."""
+        pending = deque(variables)
+        while pending and self._room > 0:
+            self._name, value = pending.popleft()
+            data = list(self.parts.get(self._name, ()))
+            self._room += len(data)
+            if id(value) not in self._seen and _has_named_attributes(type(value)):
+                attributes = get_attributes(value)
+                pending += attributes.items()
+                self._seen[id(value)] = (self._name, len(data)), value
+                self.is_complete &= _is_transparent(type(value))
+                self._add_values(data, [type(value), *self._list_items(value)])
+            else:
+                self._add_values(data, [value])
+            self.parts[self._name] = tuple(data)
+            self._room -= len(data)
+        self.is_complete &= not pending
 
-    def add_all(self, values: Iterable[object]) -> None:
-        pending, data = deque(values), self.data
+    def list_named(self, namespace: Mapping[str, Any]) -> list[tuple[str, object]]:
+        """Return the variables of a module or class that traced code mentions, but no constant functions."""
+        names, written = self._scope.used_names, self._scope.written_names
+        return [
+            (name, value)
+            for name, value in list(namespace.items())
+            if name in names and (name in written or not _is_plain_function(value))
+        ]
+
+    def _add_values(self, data: list[object], values: Iterable[object]) -> None:
+        pending = deque(values)
         while pending:
             value = pending.popleft()
             cls = type(value)
@@ -88,32 +144,30 @@ class _Walk:
             elif cls in _ATOMS:
                 data.append((repr(value) if cls is float else value, cls))
             elif id(value) in self._seen:
-                data.append(self._seen[id(value)][0])
-            elif len(data) + len(pending) > _MAX_ITEMS:
+                place = self._seen[id(value)][0]
+                data.append(place)
+                self.aliases.add((self._name, place[0]))
+            elif len(data) + len(pending) > self._room:
                 self.is_complete = False
                 return
             else:
-                self._seen[id(value)] = len(self._seen), value
-                parts = self._list_parts(value)
-                data.append((cls.__name__, len(parts)))
-                self.is_complete &= len(parts) <= _MAX_ITEMS
-                pending += parts[:_MAX_ITEMS]
+                self._seen[id(value)] = (self._name, len(data)), value
+                contents = self._list_contents(value)
+                data.append((cls.__name__, len(contents), None))
+                self.is_complete &= len(contents) <= _MAX_ITEMS
+                pending += contents[:_MAX_ITEMS]
 
-    def _list_named(self, namespace: Any) -> list[object]:
-        return [part for name in self._names if name in namespace for part in (name, namespace[name])]
-
-    def _list_parts(self, value: Any) -> list[object]:
+    def _list_contents(self, value: Any) -> list[object]:
         cls: Any = type(value)
-        if issubclass(cls, PatchedLock):
-            if value not in self._locks:
-                self._locks.append(value)
-            if not value._is_free():
-                self.held.append(self._locks.index(value))
-            return []
+        if cls in _TRANSPARENT:
+            return self._list_items(value)
+        if issubclass(cls, PatchedLock) or cls in _TASK_LOCKS or cls in _SEMAPHORES:
+            self._locks.add(self._name, value)
+            return _list_lock_contents(value)
         if issubclass(cls, logging.Logger | asyncio.AbstractEventLoop):
             return []
         if issubclass(cls, type | ModuleType | FunctionType | BuiltinFunctionType):
-            return self._list_code_parts(value)
+            return self._list_code_contents(value)
         if cls in (MethodType, CellType):
             return gc.get_referents(value)
         if cls is partial:
@@ -125,10 +179,10 @@ class _Walk:
         if str(cls.__module__).startswith("dscheck."):  # a patched clock, or an argument
             return []
         self.is_complete &= _is_transparent(cls)
-        if cls in _TRANSPARENT:
-            return self._list_items(value)
-        attributes = [part for pair in get_attributes(value).items() for part in pair]
-        return [cls, *self._list_items(value), *attributes]
+        attributes = get_attributes(value)
+        if issubclass(cls, asyncio.mixins._LoopBoundMixin):  # it is set when a task first waits
+            attributes.pop("_loop", None)
+        return [cls, *self._list_items(value), *chain.from_iterable(attributes.items())]
 
     def _list_items(self, value: Any) -> list[object]:
         cls = type(value)
@@ -147,7 +201,7 @@ class _Walk:
         self.is_complete = False  # the order depends on addresses
         return [len(items)]
 
-    def _list_code_parts(self, value: Any) -> list[object]:
+    def _list_code_contents(self, value: Any) -> list[object]:
         """Return the variables that a module, class or function holds."""
         cls = type(value)
         if cls is BuiltinFunctionType and not issubclass(type(value.__self__), ModuleType | NoneType):
@@ -159,7 +213,34 @@ class _Walk:
             return [str(module) if issubclass(cls, ModuleType) else value.__name__]
         if cls is FunctionType:
             return [value.__qualname__, value.__closure__, value.__defaults__, *vars(value).values()]
-        return [*self._list_named(vars(value)), *(value.__bases__ if issubclass(cls, type) else ())]
+        bases = value.__bases__ if issubclass(cls, type) else ()
+        return [*chain.from_iterable(self.list_named(vars(value))), *bases]
+
+
+def _is_held(lock: Any) -> bool:
+    if isinstance(lock, PatchedLock):
+        return not lock._is_free()
+    return bool(lock.locked() if isinstance(lock, asyncio.Lock) else lock._value == 0)
+
+
+def _list_lock_contents(lock: Any) -> list[object]:
+    """Return the state of a lock, apart from whether it is held."""
+    if isinstance(lock, PatchedLock):
+        return []
+    spare_permits = max(getattr(lock, "_value", 0) - 1, 0)
+    return [spare_permits, lock._cond if isinstance(lock, _SEMAPHORES) else len(lock._waiters or ())]
+
+
+def _is_plain_function(value: Any) -> bool:
+    return type(value) is FunctionType and not (value.__closure__ or value.__defaults__ or vars(value))
+
+
+@lru_cache(maxsize=256)
+def _has_named_attributes(cls: type) -> bool:
+    """Return whether all code of a class is traced, so that each access to an attribute shows its name."""
+    modules = [str(base.__module__) for base in cls.__mro__ if base not in _TRANSPARENT]
+    packages = {module.partition(".")[0] for module in modules if module not in _MIXIN_MODULES}
+    return bool(packages) and packages.isdisjoint({*sys.stdlib_module_names, *TEST_TOOLS})
 
 
 @lru_cache(maxsize=256)

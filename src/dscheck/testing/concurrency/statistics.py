@@ -17,20 +17,22 @@ class Coverage(NamedTuple):
     """How much of the enumeration was done. A case is two calls in a state, of which one is preempted."""
 
     pairs: int
-    """The pairs of members of which each was preempted by the other in some case."""
+    """The pairs of members whose likeliest preemptions ran, for each path of either that was seen."""
     all_pairs: int
     cases: int
     all_cases: int
     states: int
+    all_states: int
 
     @property
     def is_complete(self) -> bool:
-        return self.cases == self.all_cases
+        return self.cases == self.all_cases and self.states == self.all_states
 
     def __str__(self) -> str:
         return (
             f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods, "
-            f"in {self.cases:,} of {plural(self.all_cases, 'case')} from {plural(self.states, 'state')}"
+            f"in {self.cases:,} of {plural(self.all_cases, 'case')} "
+            f"from {self.states:,} of {plural(self.all_states, 'state')}"
         )
 
 

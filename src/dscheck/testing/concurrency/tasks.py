@@ -263,7 +263,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         self._starts.discard(id(handle))
         scheduler, thread = self.scheduler, ScheduledThread.running[get_ident()]
         scheduler.clock.idle_steps += 1
-        if len(scheduler.threads) > 1 or scheduler.lines is not None:
+        if len(scheduler.threads) > 1 or scheduler.lines is not None or scheduler.choices.on_instruction:
             thread.is_preemptible = len(scheduler.threads) > 1
             run_traced(thread.trace_call, handle._run)
             thread.current_line, thread.is_preemptible = None, True

@@ -141,6 +141,7 @@ class ScheduledThread:
             return None
         steps, reads, writes = points.unconditional, points.reads, points.writes
         written, lines = scheduler.scope.written_names, scheduler.lines
+        on_instruction = scheduler.choices.on_instruction
         if sys.version_info >= (3, 12):  # opcode events start only with the function's next call
             written.add(points.location)
         if (
@@ -159,6 +160,8 @@ class ScheduledThread:
                     if offset in writes:
                         written.add(writes[offset])
                     scheduler.step(self)
+                if on_instruction:
+                    on_instruction(frame, points)
                 if lines:
                     lines[-1] = lines[-1].add_access(frame, points)
             elif event == "line" and lines is not None:

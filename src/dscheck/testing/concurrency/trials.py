@@ -306,6 +306,7 @@ class _TestRunner:
         shrinking: list[Budget] = []
 
         def attempt(program: Program) -> None:
+            work.add_program()
             if (key := repr(program)) not in results:
                 if not shrinking and budget.is_spent and len(results) >= _MIN_PROGRAMS // 4:
                     raise _Abort
@@ -406,7 +407,7 @@ class _TestRunner:
         elif self._was_cut:
             yield f"the search ended at its budget of {self._seconds:g} s (seconds=)"
         if not all(coverage.is_complete for coverage in self._coverage):
-            yield "the cases that the budget left out have no race (seconds=, schedules=)"
+            yield "the budget ended the enumeration early, so a race of two calls may remain (seconds=, schedules=)"
         for error in self._subject.background_errors.values():
             yield f"it does no harm that a thread of the object ended with {error!r}"
 

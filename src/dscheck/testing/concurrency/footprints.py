@@ -1,0 +1,219 @@
+"""What a call reads, changes and locks when it runs alone, and which preemptions can therefore matter.
+
+A preemption is skipped if the run would equal a sequential one, as in Lipton's reduction ("Reduction: a
+method of proving properties of parallel programs"). The others are ranked by how likely they are to fail.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence, Set
+from enum import IntEnum
+from types import FrameType
+from typing import Final, NamedTuple
+
+from dscheck.testing.concurrency.execution import Subject
+from dscheck.testing.concurrency.mutations import find_mutations
+from dscheck.testing.concurrency.pairs import SECOND_CLIENT, Observe, PairChoices
+from dscheck.testing.concurrency.scheduling_points import SchedulingPoints
+from dscheck.testing.concurrency.states import OWN, Fingerprint, Lock
+
+EVERYTHING: Final = "*"
+"""Among the names that a call uses, this stands for all."""
+_REFLECTIVE_NAMES: Final = frozenset(
+    "__dict__ __getattribute__ __setattr__ asdict astuple attrgetter copy deepcopy delattr dumps format "
+    "format_map getattr globals hasattr replace setattr vars".split()
+)
+"""With these, code can reach an attribute without naming it."""
+_MAX_FINGERPRINTS: Final = 60
+"""A call with more steps is analysed only up to there."""
+
+
+class Rank(IntEnum):
+    """How likely a preemption is to show a race, the likeliest first."""
+
+    CONFLICTING = 0
+    """The other call can run, and one of the two changes what the other uses."""
+    UNLOCKED = 1
+    LOCKED = 2
+    """The other call needs a lock that is held."""
+    INDEPENDENT = 3
+    """The run equals a sequential one."""
+
+
+class Progress(NamedTuple):
+    """What a call has done up to some instruction. Names are those of `Fingerprint.parts`."""
+
+    used: frozenset[str]
+    changed: frozenset[str]
+    locks: frozenset[Lock]
+    """The locks that it has acquired and not released, or the reverse."""
+
+    @property
+    def effects(self) -> frozenset[str]:
+        return self.changed.union(name for name, _ in self.locks)
+
+
+class Entry(NamedTuple):
+    """The first lock that a call acquires, if it has changed nothing before."""
+
+    lock: Lock
+    used: frozenset[str]
+    choices: int
+    """The number of earlier points."""
+
+
+class Footprint(NamedTuple):
+    """What one call does when it runs alone."""
+
+    path: int
+    """A number that is equal for calls that run the same instructions."""
+    points: tuple[Progress, ...]
+    """The progress at each point at which it can be preempted."""
+    end: Progress
+    entry: Entry | None
+    acquired: frozenset[Lock]
+    hands_over: bool
+    """Whether a task that waits for one of its locks may run before this call ends."""
+    is_alone: bool
+    """Whether nothing but the call could run, so that `points` has all its preemptions."""
+    is_exact: bool
+    """Whether, besides, all its state was visible."""
+
+
+def overlaps(changed: Set[str], used: Set[str]) -> bool:
+    """Return whether some changed part is used."""
+    return bool(changed) and (EVERYTHING in used or not changed.isdisjoint(used))
+
+
+def rank_preemptions(first: Footprint, second: Footprint, *, second_waits: bool) -> list[Rank]:
+    """Return the rank of a switch to `second` at each point of `first`.
+
+    Args:
+        first: The call that is preempted.
+        second: The other call, from the same state.
+        second_waits: Whether `second` is known to wait at its entry while that lock is held.
+    """
+    is_exact, entry, other = first.is_exact and second.is_exact, second.entry, second.end
+    awaited = entry.lock if entry and second_waits and not overlaps(first.end.changed, entry.used) else None
+    ranks = []
+    for point in first.points:
+        excluding = frozenset() if first.hands_over else point.locks & first.acquired
+        conflicts = overlaps(point.effects, other.used) or overlaps(other.effects, point.used)
+        if is_exact and (not conflicts or awaited in excluding):
+            ranks.append(Rank.INDEPENDENT)
+        elif excluding & second.acquired:
+            ranks.append(Rank.LOCKED)
+        else:
+            ranks.append(Rank.CONFLICTING if conflicts else Rank.UNLOCKED)
+    return ranks
+
+
+class ProbeChoices(PairChoices):
+    """Runs client 1 alone, and follows its last call.
+
+    Args:
+        calls: The number of calls of client 1.
+        observe: Takes a fingerprint.
+        start: The state before the last call.
+        member: The attribute that the client itself reads or writes.
+        variables: The names that some client writes, so that reading them is a step.
+    """
+
+    def __init__(
+        self, calls: int, observe: Observe, start: Fingerprint, member: str, variables: Set[str]
+    ) -> None:
+        super().__init__(calls, None, observe)
+        self._is_alone = True
+        """Whether client 1 could always run, and nothing else but client 2 could."""
+        self.is_complete = start.is_complete
+        self.on_instruction = self._note_instruction
+        self._take, self._start, self._variables = observe, start, variables
+        self._aliases = set(start.aliases)
+        self._path: list[tuple[str, int]] = []
+        self._points: list[Progress] = []
+        self._entry: Entry | None = None
+        self._acquisitions: list[Lock] = []
+        self._held = start.held
+        self._loaded = {OWN, member}
+        """The names that have been read. Only a step or a truth test looks into them."""
+        self._used: frozenset[str] = frozenset()
+        self._used_before_step = self._used
+        self._written: set[str] = set()
+        self._changed: set[str] = set()
+        self._has_begun = False
+
+    def choose(self, options: int, actors: Sequence[str]) -> int:
+        if self.is_past_prefix:
+            self._is_alone &= options == 2 and sorted(actors) == ["client 1", SECOND_CLIENT]
+            self._is_alone &= len(self._points) < _MAX_FINGERPRINTS
+            if len(self._points) < _MAX_FINGERPRINTS:
+                state = self._take(self._instance, self._locks)
+                self._note_locks()
+                self._points.append(self._note_state(state))
+        return super().choose(options, actors)
+
+    def build_footprint(self, paths: dict[object, int], subject: Subject) -> Footprint:
+        """Return the footprint after the run. `paths` numbers the paths, and is extended."""
+        is_alone = self._is_alone and self.final is not None and not subject.own_work.total()
+        self._used |= self._loaded
+        end = self._note_state(self.final or self._start)
+        points = [point._replace(used=self._add_aliases(point.used)) for point in self._points]
+        entry = self._entry and self._entry._replace(used=self._add_aliases(self._entry.used))
+        # the locks of tasks are fair: a waiter gets in at the next `await`, or before the next acquisition
+        has_unlocked_end = bool(points) and not points[-1].locks
+        return Footprint(
+            paths.setdefault(tuple(self._path), len(paths)),
+            tuple(points),
+            end._replace(used=self._add_aliases(end.used)),
+            entry,
+            frozenset(self._acquisitions),
+            hands_over=subject.are_tasks and (len(self._acquisitions) > 1 or has_unlocked_end),
+            is_alone=is_alone,
+            is_exact=is_alone and self.is_complete and subject.has_loop == subject.are_tasks,
+        )
+
+    def _note_instruction(self, frame: FrameType, points: SchedulingPoints) -> None:
+        if not self._has_begun:
+            if not self.is_past_prefix:
+                return
+            self._has_begun = True
+            self._note_state(self._take(self._instance, self._locks))  # this also finds the locks
+        if len(self._points) >= _MAX_FINGERPRINTS:
+            return
+        self._note_locks()
+        offset, code = frame.f_lasti, frame.f_code
+        if name := points.names.get(offset):
+            self._loaded.add(EVERYTHING if name in _REFLECTIVE_NAMES else name)
+        if offset in points.unconditional or name in self._variables:
+            self._path.append((points.location, offset))
+            self._used_before_step, self._used = self._used, self._used | self._loaded
+            written = points.writes.get(offset) or find_mutations(code).get(offset)
+            if written and code.co_name != "__init__":  # a new object is not shared yet
+                self._written.add(written)
+        elif offset in points.truth_tests:
+            self._used |= self._loaded
+
+    def _note_locks(self) -> None:
+        held = self._locks.list_held()
+        if acquired := sorted(held - self._held):
+            if not self._acquisitions and len(acquired) == 1:
+                progress = self._note_state(self._take(self._instance, self._locks))
+                if not progress.changed and len(progress.locks) == 1:
+                    self._entry = Entry(acquired[0], self._used_before_step, len(self._points))
+            self._acquisitions += acquired
+        self._held = held
+
+    def _note_state(self, state: Fingerprint) -> Progress:
+        self.is_complete &= state.is_complete
+        self._aliases |= state.aliases
+        self._changed |= state.list_differences(self._start)
+        for written in self._written:  # an object may have been replaced by an equal one
+            self._changed.update(name for name, part in state.parts.items() if written in (name, *part))
+        self._written.clear()
+        return Progress(self._used, frozenset(self._changed), state.held ^ self._start.held)
+
+    def _add_aliases(self, names: Iterable[str]) -> frozenset[str]:
+        reached = set(names)
+        while more := {target for name, target in self._aliases if name in reached} - reached:
+            reached |= more
+        return frozenset(reached)
