@@ -15,7 +15,7 @@ from dscheck.common.outcome import CheckFailed
 from dscheck.testing import example, linearizable
 from dscheck.testing.concurrency.schedules import Choices, PriorityChoices
 from dscheck.testing.concurrency.scheduling_points import TraceScope
-from dscheck.testing.concurrency.states import take_fingerprint
+from dscheck.testing.concurrency.states import Locks, take_fingerprint
 
 ONE_PROGRAM = {"settings": settings(max_examples=1, phases=[Phase.generate]), "schedules": 3000, "seconds": 3}
 """Leaves all finding to the enumeration."""
@@ -142,9 +142,9 @@ def test_state_in_a_file_is_not_taken_for_unchanged(tmp_path):
 def test_account_states_the_coverage(capsys):
     few = settings(max_examples=1)
     linearizable(Store, settings=few, schedules=1000)()
-    assert "6 of 6 pairs of methods, in 125 of 125 cases from 5 states" in capsys.readouterr().out
+    assert "6 of 6 pairs of methods, in 125 of 125 cases from 5 of 5 states" in capsys.readouterr().out
     linearizable(Store, settings=few, schedules=20)()
-    assert "the cases that the budget left out" in capsys.readouterr().out
+    assert "the budget cut the enumeration" in capsys.readouterr().out
 
 
 def test_account_counts_the_calls_that_also_block_sequentially(capsys):
@@ -154,14 +154,14 @@ def test_account_counts_the_calls_that_also_block_sequentially(capsys):
 
 
 def fingerprint(value):
-    return take_fingerprint(value, [], TraceScope(print))
+    return take_fingerprint(value, Locks(), TraceScope(print))
 
 
-def test_fingerprints_tell_states_apart():
+def test_fingerprints_distinguish_states():
     shared = []
     states = [1, True, 1.0, "1", [1], (1,), {1}, {1: 1}, [[], []], [shared, shared], [[1], 2], [[1, 2]]]
     states += [OrderedDict(a=1, b=1), OrderedDict(b=1, a=1)]
-    assert len(set(map(fingerprint, states))) == len(states)
+    assert len({fingerprint(state).key for state in states}) == len(states)
     assert all(fingerprint(state).is_complete for state in states)
     assert fingerprint([object(), {"a", "b"}]) == fingerprint([object(), {"b", "a"}])
 

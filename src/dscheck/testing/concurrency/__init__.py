@@ -3,8 +3,9 @@
 decorators          the public API
 trials              the test driver: plans the phases, generates programs
 budget              counts work, so that a verdict is repeatable
-enumeration         checks each pair of calls in each small state, which `states` distinguishes
-pairs               the schedules of a pair with one preemption, and their reduction
+enumeration         checks each pair of calls in each small state, with the schedules of `pairs`
+probes              finds those states, which the fingerprints of `states` distinguish
+footprints          what a call reads, changes and locks; skips and ranks preemptions
 members             the methods, properties and context managers that clients can use
 object_graph        the classes that the object is made of
 module_state        undoes first uses of module and class variables between runs

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Mapping, Sequence
-from itertools import product
+from itertools import groupby, product
+from operator import itemgetter
 from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.budget import Budget
@@ -31,6 +32,7 @@ _MAX_OBSERVED: Final = 6
 """For each pair of methods, the number of unexpected final states that are examined with a third call."""
 _DELAYS: Final = {Rank.CONFLICTING: 1, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
 """The first case of a class gets to the preemptions of a rank when this many have got to the conflicting."""
+_TRIPLE_DELAY: Final = 12
 
 
 class _Case(NamedTuple):
@@ -46,8 +48,10 @@ class _Task(NamedTuple):
 
     case: _Case
     rank: Rank
-    is_required: bool
+    is_required: bool = False
     """Whether the pair of methods counts as covered only after this."""
+    is_triple: bool = False
+    """Whether the second client makes another call before the first goes on."""
 
 
 class _Run(NamedTuple):
@@ -94,7 +98,7 @@ class PairSearch:
         work.add_cases(len(cases))
         tasks, name_count = self._plan(cases), self._subject.scope.name_count
         is_failing = False
-        for case, rank, _ in tasks:
+        for case, rank, _, is_triple in tasks:
             if self.failures and not is_failing:
                 budget, is_failing = Budget(work, budget.remaining * _FAILURE_SHARE), True
             is_current = name_count == self._subject.scope.name_count
@@ -102,12 +106,15 @@ class PairSearch:
                 self._checked[case] = Rank.LOCKED
             elif not budget.is_spent and self._name_pair(case) not in self.failures:
                 try:
-                    self._check_case(case, rank, budget)
+                    if not is_triple:
+                        self._check_case(case, rank, budget)
+                    elif not self.failures:  # they would mostly repeat the failure with one more call
+                        self._check_triples(case, budget)
                 except ProgramFailed as failure:
                     self.failures[self._name_pair(case)] = self._shrink(case, failure)
         names = {call[0] for call in self._calls}
         required = (task for task in tasks if task.is_required)
-        missed = {self._name_pair(case) for case, rank, _ in required if self._checked.get(case, -1) < rank}
+        missed = {self._name_pair(one.case) for one in required if self._checked.get(one.case, -1) < one.rank}
         return Coverage(
             pairs=len(set(map(self._name_pair, self._checked)) - missed),
             all_pairs=len(names) * (len(names) + 1) // 2,
@@ -120,8 +127,10 @@ class PairSearch:
     def _list_cases(self, probes: Mapping[Prefix, Sequence[Probe]]) -> dict[_Case, tuple[Probe, Probe]]:
         """Return the cases. Of states that differ only in parts which neither call uses, the first counts."""
         cases: dict[tuple[Probe, Probe], _Case] = {}
+        numbers = range(len(self._calls))
+        seconds = [one for one in numbers if not takes_result(self._calls[one])]  # client 2 has no result yet
         for prefix, row in probes.items():
-            for first, second in product(range(len(row)), repeat=2):
+            for first, second in product(numbers, seconds):
                 if (pair := (row[first], row[second])) not in cases:
                     cases[pair] = _Case(prefix, first, second)
         return {case: pair for pair, case in cases.items()}
@@ -138,6 +147,8 @@ class PairSearch:
             for rank in ranks:
                 is_required = counts[kind] == 1 and rank is ranks[0]
                 rounds[counts[kind] * _DELAYS[rank]].append(_Task(case, rank, is_required))
+            if ranks[0] is Rank.CONFLICTING and len(case.prefix) < _MAX_PREFIX and self._max_calls > 1:
+                rounds[counts[kind] * _TRIPLE_DELAY].append(_Task(case, Rank.CONFLICTING, is_triple=True))
         return [
             task
             for _, tasks in sorted(rounds.items())
@@ -169,10 +180,9 @@ class PairSearch:
             oracle = self._checker.begin(program)
             sequential = self._run_sequentially(case)
             self._checker.check_run(program, oracle, *sequential)
-            indexes = sorted({index for index, _ in sequential.choices.alternatives})
             runs: dict[tuple[int, int], _Run] = {}
-            for preemption in sequential.choices.alternatives:
-                ranks, point = self._rank(first, second), indexes.index(preemption[0])
+            for point, preemption in _number_preemptions(sequential):
+                ranks = self._rank(first, second)  # it changes once a call is known to wait
                 if not done < (ranks[point] if point < len(ranks) else Rank.UNLOCKED) <= limit:
                     continue
                 if budget.is_spent:
@@ -238,12 +248,30 @@ class PairSearch:
         observed.add(final.key)
         for number, call in enumerate(self._calls):
             if not unexpected or overlaps(unexpected, self._prober.used_names[number]):
-                program = self._build_program(case)
-                program[client].append(call)
-                oracle = self._checker.begin(program)
-                choices = PairChoices(len(case.prefix) + 1, preemption)
-                self._checker.check_run(program, oracle, *self._run(program, choices))
-                self._checker.end(oracle)
+                self._check_extended(case, client, call, [preemption])
+
+    def _check_triples(self, case: _Case, budget: Budget) -> None:
+        """Run the conflicting preemptions with each further call of client 2 that affects the first call."""
+        first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
+        points = {point for point, rank in enumerate(self._rank(first, second)) if rank is Rank.CONFLICTING}
+        preemptions = [
+            one for point, one in _number_preemptions(self._run_sequentially(case)) if point in points
+        ]
+        for number, call in enumerate(self._calls):
+            if overlaps(self._prober.changed_names[number], first.footprint.end.used) and not budget.is_spent:
+                self._check_extended(case, 1, call, preemptions)
+
+    def _check_extended(
+        self, case: _Case, client: int, call: MethodCall, preemptions: Sequence[tuple[int, int]]
+    ) -> None:
+        """Check a case in which a client makes one more call."""
+        program = self._build_program(case)
+        program[client].append(call)
+        oracle = self._checker.begin(program)
+        for preemption in preemptions:
+            choices = PairChoices(len(case.prefix) + 1, preemption)
+            self._checker.check_run(program, oracle, *self._run(program, choices))
+        self._checker.end(oracle)
 
     def _shrink(self, case: _Case, failure: ProgramFailed) -> ProgramFailed:
         """Return a failure of the same pair of methods with a shorter prefix, or else this one."""
@@ -257,6 +285,12 @@ class PairSearch:
             except ProgramFailed as smaller:
                 return self._shrink(shorter, smaller)
         return failure
+
+
+def _number_preemptions(sequential: _Run) -> list[tuple[int, tuple[int, int]]]:
+    """Return the preemptions that a run allows, each with the number of its point."""
+    groups = groupby(sequential.choices.alternatives, key=itemgetter(0))
+    return [(point, preemption) for point, (_, group) in enumerate(groups) for preemption in group]
 
 
 def _list_outcomes(run: _Run, clients: Sequence[int], prefix_length: int) -> list[object]:

@@ -20,8 +20,10 @@ from dscheck.testing.concurrency.states import OWN, Fingerprint, Lock
 EVERYTHING: Final = "*"
 """Among the names that a call uses, this stands for all."""
 _REFLECTIVE_NAMES: Final = frozenset(
-    "__dict__ __getattribute__ __setattr__ asdict astuple attrgetter copy deepcopy delattr dumps format "
-    "format_map getattr globals hasattr replace setattr vars".split()
+    """
+    __dict__ __getattribute__ __setattr__ asdict astuple attrgetter copy deepcopy delattr dumps format
+    format_map getattr globals hasattr replace setattr vars
+    """.split()  # noqa: SIM905 - one word a line would be long
 )
 """With these, code can reach an attribute without naming it."""
 _MAX_FINGERPRINTS: Final = 60

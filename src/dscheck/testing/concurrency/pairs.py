@@ -60,6 +60,8 @@ class PairChoices(GuidedChoices):
             self.preempting_choices = 1
             return option
         if self._preempting is not None:
+            if not actors:  # whether a task yields between two calls
+                return 0
             if self._preempting in (SLEEPER, EVENT) or self._preempting not in actors:
                 self._preempting = EVENT
                 return 0

@@ -50,6 +50,7 @@ class Prober:
     def __init__(self, subject: Subject, checker: ProgramChecker, calls: Sequence[MethodCall]) -> None:
         self.used_names: defaultdict[int, set[str]] = defaultdict(set)
         """By the number of a call, the parts that it has used in any state."""
+        self.changed_names: defaultdict[int, set[str]] = defaultdict(set)
         self._subject, self._checker, self._calls = subject, checker, calls
         self._paths: dict[object, int] = {}
         self._behaviours: dict[Hashable, int] = {}
@@ -135,6 +136,7 @@ class Prober:
             is_complete=choices.is_complete and not subject.own_work.total(),
         )
         self.used_names[number] |= footprint.end.used if footprint.is_exact else {EVERYTHING}
+        self.changed_names[number] |= footprint.end.effects
         if footprint.is_exact and EVERYTHING not in footprint.end.used and not takes_result(call):
             names = tuple(sorted(footprint.end.used | footprint.end.changed))
             self._by_parts[number].setdefault(names, {})[state.project(names)] = probe

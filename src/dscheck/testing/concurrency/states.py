@@ -24,8 +24,10 @@ _CONTAINERS: Final = (list, tuple, deque, set, frozenset, bytearray)
 _TRANSPARENT: Final = frozenset({object, dict, OrderedDict, defaultdict, *_CONTAINERS})
 """The classes written in C whose whole state can be read."""
 _STATELESS_MODULES: Final = frozenset(
-    "abc asyncio bisect builtins collections contextlib copy dataclasses datetime enum functools heapq "
-    "itertools json logging math operator queue re threading time typing".split()
+    """
+    abc asyncio bisect builtins collections contextlib copy dataclasses datetime enum functools heapq
+    itertools json logging math operator queue re threading time typing
+    """.split()  # noqa: SIM905 - one word a line would be long
 )
 """The modules of the standard library whose functions change only what they are given."""
 _OPEN_NAMES: Final = frozenset({"open", "eval", "exec", "globals", "__import__"})

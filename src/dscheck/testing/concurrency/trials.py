@@ -407,7 +407,7 @@ class _TestRunner:
         elif self._was_cut:
             yield f"the search ended at its budget of {self._seconds:g} s (seconds=)"
         if not all(coverage.is_complete for coverage in self._coverage):
-            yield "the budget ended the enumeration early, so a race of two calls may remain (seconds=, schedules=)"
+            yield "the budget cut the enumeration, so a race of two calls may remain (seconds=, schedules=)"
         for error in self._subject.background_errors.values():
             yield f"it does no harm that a thread of the object ended with {error!r}"
 
