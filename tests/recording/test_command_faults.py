@@ -54,6 +54,17 @@ def test_failed_injection_is_reported_and_healed(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.slow
+def test_recovery_timeout_limits_the_wait_before_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    limits = []
+    monkeypatch.setattr(
+        "dscheck.recording.command_faults.wait_until", lambda _, limit, __: limits.append(limit)
+    )
+    result = record("crash", INJECT, HEAL, "--recovery-timeout", "77s")
+    assert (set(limits), list_nodes("injected")) == ({77}, [])
+    assert (result.exit_code, "crash was not injected" in result.output) == (3, True), result.output
+
+
+@pytest.mark.slow
 def test_failed_heal_ends_the_run_undecided() -> None:
     result = record("crash", INJECT, "false", "--for", "1h")
     assert (result.exit_code, "may still be in effect" in result.output) == (3, True), result.output

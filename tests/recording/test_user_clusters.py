@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+import socket
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from pathlib import Path
@@ -112,6 +113,13 @@ def test_postgres_clients_skip_the_standby(name: str) -> None:
         record(url, "--isolation", "serializable", "--workload", "set", *pause_leader(cluster, [1, 0]))
         assert Path("struck").read_text() == "n0\n"
         assert not cluster.run_once("SELECT 1 FROM pg_namespace WHERE nspname LIKE 'dscheck%'")
+
+
+@pytest.mark.parametrize("name", [system_param("postgres")])
+def test_postgres_node_that_is_down_at_the_start_is_left_out(name: str) -> None:
+    with start_cluster(name, 1) as server, socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        record(server.url.replace("@", f"@127.0.0.1:{unused.getsockname()[1]},"), "--workload", "set")
 
 
 @pytest.mark.parametrize("name", [system_param("mariadb")])

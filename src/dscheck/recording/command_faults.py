@@ -19,8 +19,6 @@ from dscheck.recording.systems.system import System
 from dscheck.recording.systems.urls import list_addresses
 
 _TARGETS: Final = ("one", "leader", "minority", "majority", "all")
-_HEALTH_TIMEOUT_SECONDS: Final = 30.0
-"""The time limit for all nodes to respond before a fault, and for a leader to be known."""
 _POLL_SECONDS: Final = 0.1
 
 
@@ -99,12 +97,14 @@ class CommandFault:
         if self._target == "minority" and len(names) < 3:
             raise DscheckError(f"{self.name} needs at least three nodes, but there are {len(names)}")
 
-    def strike(self, system: System, recorder: Recorder, rng: Random, report: Callable[[str], None]) -> bool:
+    def strike(
+        self, system: System, recorder: Recorder, rng: Random, report: Callable[[str], None], timeout: float
+    ) -> bool:
         """Inject the fault into a healthy system, and heal it. Return whether the inject command succeeded.
 
-        Raises HealError if the heal command fails.
+        `timeout` limits the wait for health. Raises HealError if the heal command fails.
         """
-        targets = self._choose_targets(system, rng)
+        targets = self._choose_targets(system, rng, timeout)
         if targets is None:
             report(f"{self.name} was not injected: a node did not respond, or no single leader was known")
             return False
@@ -122,7 +122,7 @@ class CommandFault:
             raise HealError(f"the heal command of {self.name} failed ({description})")
         return is_injected
 
-    def _choose_targets(self, system: System, rng: Random) -> list[str] | None:
+    def _choose_targets(self, system: System, rng: Random, timeout: float) -> list[str] | None:
         """Wait until the system is healthy, and return the targets' names; None on timeout."""
         names = self._list_names(system)
         leader: int | None = None
@@ -134,7 +134,7 @@ class CommandFault:
             leader = system.leader()
             return leader is not None
 
-        if not wait_until(is_healthy, _HEALTH_TIMEOUT_SECONDS, _POLL_SECONDS):
+        if not wait_until(is_healthy, timeout, _POLL_SECONDS):
             return None
         if leader is not None:
             return [names[leader]]

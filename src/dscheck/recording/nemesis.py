@@ -69,7 +69,7 @@ class Nemesis:
 
     def _run_commands(self, fault: CommandFault) -> bool:
         try:
-            return fault.strike(self.system, self.recorder, self.rng, self.report)
+            return fault.strike(self.system, self.recorder, self.rng, self.report, self.recovery.timeout)
         except HealError as error:
             remedy = "the fault may still be in effect: heal it by hand, and record again"
             self.evidence.interruption, self.is_healed = Doubt(str(error), remedy), False

@@ -30,13 +30,13 @@ class Recovery:
     """
 
     def __init__(self, system: System, evidence: Evidence, timeout: float) -> None:
-        self._system, self._evidence, self._timeout = system, evidence, timeout
+        self._system, self._evidence, self.timeout = system, evidence, timeout
         self._progress = evidence.progress
         self.monitor = NodeMonitor(system)
 
     def _wait(self, condition: Callable[[], bool]) -> bool:
         """Wait for a condition. Once a node has failed, wait only as long as an election takes."""
-        deadline = monotonic() + self._timeout
+        deadline = monotonic() + self.timeout
         while not condition():
             if self.monitor.list_failed_nodes():
                 deadline = min(deadline, monotonic() + self._system.election_seconds)
@@ -115,7 +115,7 @@ class Recovery:
         readers.start([first_number + node for node in nodes])
         successes = None
         while successes != (successes := self._progress.count_successes()):  # a long run has much to read
-            if readers.stop(self._timeout + reply_timeout):
+            if readers.stop(self.timeout + reply_timeout):
                 break
         return readers.failure
 

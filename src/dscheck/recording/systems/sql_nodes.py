@@ -13,7 +13,7 @@ from dscheck.recording.systems.failover import REPLICATION_TIMEOUT_SECONDS, conn
 from dscheck.recording.systems.schema import Schema
 from dscheck.recording.systems.sql import Database, SqlSession
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.systems.urls import split_nodes
+from dscheck.recording.systems.urls import select_nodes, split_nodes
 
 
 class DatabaseServer(Database):
@@ -62,7 +62,13 @@ class DatabaseServer(Database):
         raise NoEffect(reason)
 
     def _reserve_schema(self) -> None:
-        """Create the run's schema, and check that every node has it. Raises DscheckError."""
+        """Create the run's schema, and check that every node has it. Raises DscheckError.
+
+        Nodes that are down are left out of the run, as a driver would skip them.
+        """
+        nodes = range(len(self._node_urls))
+        if len(nodes) > 1 and (responding := list(filter(self.answers, nodes))):
+            self.url = select_nodes(self.url, responding)
         self.schema = Schema(self.schema_name, self._open, self.module.Error)
         with self.explain_errors():
             self.schema.create()

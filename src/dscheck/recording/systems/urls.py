@@ -5,6 +5,7 @@ from __future__ import annotations
 import configparser
 import os
 import re
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 from urllib.parse import SplitResult, unquote, unquote_to_bytes, urlsplit
@@ -35,6 +36,14 @@ def split_nodes(url: str) -> list[str]:
     if not (parts := _AUTHORITY.fullmatch(url)):
         return [url]
     return [f"{parts['start']}{node}{parts['end']}" for node in parts["nodes"].split(",")]
+
+
+def select_nodes(url: str, nodes: Sequence[int]) -> str:
+    """Return a URL with only these of its nodes."""
+    if not (parts := _AUTHORITY.fullmatch(url)):
+        return url
+    addresses = parts["nodes"].split(",")
+    return f"{parts['start']}{','.join(addresses[node] for node in nodes)}{parts['end']}"
 
 
 def parse_url(url: str) -> SplitResult:
