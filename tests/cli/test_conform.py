@@ -96,7 +96,11 @@ def test_correct_program_passes_with_its_account() -> None:
         ("if late: 1 / 0", 1, ["crashed in a run of Lock after 4", "status 1", "ZeroDivisionError"]),
         ("if late: os.kill(os.getpid(), 9)", 1, ["crashed in a run", "killed by signal 9"]),
         ("if op == 'allows': reply = {'allows': True}", 1, ["after 0 steps", "allows release(host-1) now"]),
-        ("if late: print('starting')", 4, ["broken line: it is not JSON", "starting", "the run so far"]),
+        (
+            "if late: print('starting')",
+            4,
+            ["broken line: it is not JSON", "\n  reply     starting", "the run so far"],
+        ),
         ("if late: print('{}')", 4, ["broken line: it is not a reply to state"]),
         ("if late: reply = {'level': 'info'}", 4, ["it is not a reply to step"]),
         ("if late: print('[' * 100000)", 4, ["nested too deeply"]),

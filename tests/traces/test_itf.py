@@ -109,6 +109,19 @@ def test_steps_and_variables_are_encoded_from_their_values(source):
     assert received["x"]["#map"][1] == ["host-2", {"#map": [["host-1", ONE], ["host-2", {"#bigint": "0"}]]}]
 
 
+def test_messages_on_a_channel_keep_their_order():
+    class Channel(Hosts):
+        network = "fifo"
+
+        @action
+        def vote(self, voter: Host) -> None:
+            for term in (2, 1, 2):
+                voter.send(voter, Vote(term=term))
+
+    sent = json.loads(render_itf(explore(Channel(), depth=2).trace, ""))["states"][1]["network::in_flight"]
+    assert [message["value"]["term"]["#bigint"] for message in sent] == ["2", "1", "2"]
+
+
 @pytest.mark.sampled(17)
 @pytest.mark.parametrize("name", [name for name in models.names() if name != "etcd_raft"][::3][::-1])
 def test_counterexamples_of_the_catalogue_can_be_read(name, tmp_path):

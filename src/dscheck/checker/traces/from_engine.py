@@ -69,7 +69,7 @@ def build_step(
     system: System, occurrence: Occurrence, before: State, after: State, picks: Sequence[int]
 ) -> Step:
     """Decode one step between two states."""
-    old, new = count_messages(system, before), count_messages(system, after)
+    old, new = (list(map(describe_message, system.view(state).messages())) for state in (before, after))
     instance, changes = occurrence.instance, tuple(diff_variables(system, before, after))
     return Step(
         label=occurrence.label,
@@ -80,12 +80,22 @@ def build_step(
         picks=tuple(picks),
         chosen=tuple(map(format_value, occurrence.chosen)),
         changes=changes,
-        sent=tuple((new - old).elements()),
-        removed=tuple((old - new).elements()),
+        sent=_list_additions(old, new),
+        removed=tuple((Counter(old) - Counter(new)).elements()),
         operations=tuple(map(describe_event, occurrence.recorded)),
         others=tuple(name for name in _list_nodes(instance) if name != find_actor(instance)),
         encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
     )
+
+
+def _list_additions(old: Sequence[TraceMessage], new: Sequence[TraceMessage]) -> tuple[TraceMessage, ...]:
+    """Return the messages that only `new` has, in its order: on a FIFO channel, they are the last copies."""
+    kept, added = Counter(old), []
+    for message in new:
+        kept[message] -= 1
+        if kept[message] < 0:
+            added.append(message)
+    return tuple(added)
 
 
 def _encode_step(system: System, occurrence: Occurrence, after: State, changed: set[str]) -> EncodedValues:

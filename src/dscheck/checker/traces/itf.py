@@ -30,7 +30,9 @@ def render_itf(
     are written as a string of JSON, because the Rust crate `itf` accepts only strings as further metadata.
     """
     variables = {name: trace.encoded.variables[name] for name in trace.start}
-    messages = {text: data for part in (trace, *trace.steps) for text, data in part.encoded.messages.items()}
+    messages = dict(trace.encoded.messages)
+    for later in trace.steps:  # the last steps of a log begin with the messages that they will receive
+        messages |= later.encoded.messages
     states = []
     for index, (step, in_flight) in enumerate(zip((None, *trace.steps), iter_in_flight(trace), strict=True)):
         meta: dict[str, Any] = {"index": index}

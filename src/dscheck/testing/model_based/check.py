@@ -45,7 +45,7 @@ def check_conformance(
         if not comparison.position.calls:
             raise
         steps = (line.text for line in format_trace(walker.build_trace(comparison.position)))
-        raise ProtocolError("\n".join([str(error), "", "the run so far:", *steps])) from None
+        raise ProtocolError(*error.format_lines(), "", "the run so far:", *steps) from None
     if mismatch is not None:
         return _report_mismatch(comparison, _shorten(comparison, mismatch, search))
 

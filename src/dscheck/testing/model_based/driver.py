@@ -32,6 +32,13 @@ class DriverError(Exception):
 class ProtocolError(DscheckError):
     """The adapter is invalid, which says nothing about the implementation."""
 
+    def __init__(self, *lines: str) -> None:
+        super().__init__("\n".join(lines))
+        self._lines = lines
+
+    def format_lines(self) -> list[str]:
+        return list(self._lines)
+
 
 class Driver(ABC):
     """The connection to an adapter. Its methods may raise DriverError."""

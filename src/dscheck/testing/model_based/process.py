@@ -19,7 +19,7 @@ _POLL_SECONDS: Final = 0.1
 _EXIT_SECONDS: Final = 2.0
 """How long a process has to exit by itself once a stream is closed."""
 _STDERR_BYTES: Final = 4096
-_STDERR_LINES: Final = 12
+_STDERR_LINES: Final = 20
 
 
 class ProcessEnded(Exception):  # noqa: N818 - it names an event

@@ -57,10 +57,10 @@ class ProgramDriver(Driver):
             if error.kind != DIFFERS:
                 self.close(wait=False)
             if error.kind == CRASHED and not self._has_stepped:
-                raise ProtocolError("\n".join(details)) from None
+                raise ProtocolError(*details) from None
             raise DriverError(error.kind, *details) from None
         except ProtocolError as error:
-            raise ProtocolError("\n".join([str(error), *_quote_stderr(process)])) from None
+            raise ProtocolError(*error.format_lines(), *_quote_stderr(process)) from None
 
     def step(self, call: Call) -> None:
         self._has_stepped = True
@@ -104,8 +104,10 @@ class ProgramDriver(Driver):
         except ValueError as error:
             text = shorten(line[: 4 * _MAX_WIDTH].decode(errors="replace"), _MAX_WIDTH)
             raise ProtocolError(
-                f"{self.name} sent a broken line: {error}\n  request   {shown}\n  reply     {text}\n"
-                f"  expected  {_EXPECTED[op]}, on one line; write logs to standard error"
+                f"{self.name} sent a broken line: {error}",
+                f"  request   {shown}",
+                f"  reply     {text}",
+                f"  expected  {_EXPECTED[op]}, on one line; write logs to standard error",
             ) from None
 
 
@@ -118,7 +120,7 @@ def _parse_reply(op: str, line: bytes) -> dict[str, Any]:
     if len(line) > MAX_LINE_BYTES:
         raise ValueError(f"it is longer than {MAX_LINE_BYTES >> 20} MB")
     try:
-        reply = json.loads(line.decode())
+        reply = json.loads(line.decode("utf-8-sig"))
         _check_nesting(reply, _MAX_NESTING)
     except RecursionError:
         raise ValueError("it is nested too deeply") from None

@@ -30,7 +30,7 @@ class Conformance(Outcome):
     params: Mapping[str, Any]
     trace: Trace | None = None
     reasons: tuple[str, ...] = ()
-    """What went wrong at the end of the trace."""
+    """What went wrong at the end of the trace. Indented lines quote the adapter's standard error."""
     shares: tuple[Share, ...] = ()
     account: Account = field(default_factory=Account)
 
@@ -71,7 +71,8 @@ class Conformance(Outcome):
             title=self.headline,
             kind=_CSS_CLASSES[self.verdict],
             facts=(*self._list_coverage(), *facts),
-            warnings=self.reasons,
+            warnings=tuple(reason for reason in self.reasons if not reason.startswith(" ")),
+            quotation="\n".join(reason for reason in self.reasons if reason.startswith(" ")),
             trace=self.trace,
         )
         return render_page(content)

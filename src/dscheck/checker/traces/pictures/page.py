@@ -35,6 +35,8 @@ class PageContent:
     facts: tuple[str, ...] = ()
     """Lines with the parameters and statistics."""
     warnings: tuple[str, ...] = ()
+    quotation: str = ""
+    """Preformatted text after the warnings."""
     finding: Finding | None = None
     trace: Trace | None = None
 
@@ -55,6 +57,8 @@ def _render_header(content: PageContent) -> Iterator[str]:
     yield from (f"<p>{escape(fact)}</p>" for fact in content.facts)
     yield "</header>"
     yield from (f'<p class="warning">{escape(text)}</p>' for text in content.warnings)
+    if content.quotation:
+        yield f'<section><pre style="overflow-x: auto">{escape(content.quotation)}</pre></section>'
 
 
 def _render_finding(finding: Finding) -> Iterator[str]:
