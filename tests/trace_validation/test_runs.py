@@ -123,12 +123,12 @@ def test_one_log_is_sorted_only_on_request():
     assert (state["c1.inside"], state["c2.inside"]) == ("False", "True")
 
 
-def test_a_receipt_before_its_send_is_taken_as_skew():
+def test_a_receipt_before_its_send_is_undecided():
     records = [{**one, "ts": time - 5 * (one["node"] == "s1")} for time, one in enumerate(cycle("c1", 1))]
     logs = [[one for one in records if one["node"] == node] for node in ("c1", "s1")]
     result = follow(Lock, *logs)
-    assert result
-    assert "a message is received before it is sent" in str(result)
+    assert (result.verdict, "is not in flight" in result.sentence()) == (UNDECIDED, True)
+    assert follow(Lock, *logs, order_by="none")
     assert follow(Lock, *logs, order_by="ts").verdict is VIOLATED
 
 

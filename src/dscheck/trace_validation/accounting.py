@@ -15,9 +15,8 @@ from dscheck.checker.search.accounting import find_revision_omissions
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
-from dscheck.trace_validation.liberties import count_by_kind, describe_liberties
+from dscheck.trace_validation.liberties import describe_liberties
 from dscheck.trace_validation.matching import abridge, describe
-from dscheck.trace_validation.request import Order
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.attempt import Attempt
@@ -105,7 +104,7 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield note
     if request.hidden:
         yield describe_hidden(attempt)
-    if request.order is not Order.ANY:
+    if request.follows_time:
         yield f"the events happened in the order of the field {request.time_field}"
     elif len(attempt.streams) > 1 and request.properties:
         yield "one of the possible orders of the events; the invariants were checked in that one"
@@ -122,11 +121,6 @@ def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
         yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
     for name, where in attempt.interpreter.omitted_entries.items():
         yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
-    if request.order is Order.SKEWED_TIME and count_by_kind(goal.state.liberties)["reordered_events"]:
-        yield (
-            f"by the field {request.time_field}, a message is received before it is sent; "
-            f"if the clocks of the logs agree, use {format_option('order_by', request.time_field)}"
-        )
     descents, has_clocks = reader.descents, attempt.search and attempt.search.has_clocks
     if descents and 0 < descents.count <= _MAX_DESCENTS * reader.event_count and not has_clocks:
         yield (

@@ -183,7 +183,8 @@ class EventReader:
         names = [reading.node, *(args if isinstance(args, list | tuple) else [args])]
         if isinstance(reading.receives, Mapping):
             names.append(reading.receives.get("dst"))
-        names += _LABEL_ARGUMENT.findall(action)[:1]
+        if label := _LABEL_ARGUMENT.match(action):
+            names.append(label[1])
         nodes = self._interpreter.variables.nodes
         return next(
             (str(name) for name in names if isinstance(name, str | Node) and str(name) in nodes), None

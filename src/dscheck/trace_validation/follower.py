@@ -21,10 +21,10 @@ from dscheck.trace_validation.attempt import Attempt
 from dscheck.trace_validation.events import Restart, locate_error
 from dscheck.trace_validation.logs import Source
 from dscheck.trace_validation.matching import quote
-from dscheck.trace_validation.passes import find_unlogged_cause, search_by_time, search_fully
+from dscheck.trace_validation.passes import find_unlogged_cause, search_fully
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.report import Report, describe_interruption
-from dscheck.trace_validation.request import Order, Request
+from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation
 from dscheck.trace_validation.time_stamps import SAMPLE_SIZE, find_time_field
 
@@ -83,7 +83,7 @@ def _scan(attempt: Attempt) -> None:
 
 def _follow_with(model: Model, request: Request, budget: Budget) -> Validation:
     if request.order_by:
-        request = replace(request, time_field=request.order_by, order=Order.TIME)
+        request = replace(request, time_field=request.order_by, follows_time=True)
     if request.order_by is not None or len(request.sources) == 1:
         return _conclude(search_fully(model, request, budget), Account(), budget)
     attempt, remarks = _search_in_likely_order(model, request, budget)
@@ -126,7 +126,7 @@ def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> t
     if not field:
         return search_fully(model, request, budget), Account()
     request = replace(request, time_field=field)
-    timed = search_by_time(model, request, budget)
+    timed = search_fully(model, replace(request, follows_time=True), budget)
     if timed.fits or timed.was_interrupted:
         return timed, Account()
     failure = Report(timed, Account()).describe_obstacle()
@@ -175,7 +175,7 @@ def _conclude_for_possible_runs(
     attempt: Attempt, remarks: Account, node: str, runs: dict[str, list[tuple[str, Source]]], budget: Budget
 ) -> Validation:
     """Give a verdict on logs as one run only if they have the same one as separate runs."""
-    request = replace(attempt.request, time_field="", order=Order.ANY, tries_all_orders=False)
+    request = replace(attempt.request, time_field="", follows_time=False, tries_all_orders=False)
     request = replace(request, counts_copies=False, sends_are_inline=False, keep_run=False, until=None)
     verdicts = {
         name: _follow_alone(attempt.model, replace(request, sources=sources), budget)
@@ -192,7 +192,7 @@ def _conclude_for_possible_runs(
         return replace(result, reasons=(*result.reasons, f"{suspicion}; {remedy}"))
     if failing := [name for name, verdict in verdicts.items() if verdict is not Verdict.HOLDS]:
         suspicion += f", and {failing[0]} does not fit alone"
-        if attempt.request.order is Order.ANY:
+        if not attempt.request.follows_time:
             remedy += f"; if they are one run, {format_option('order_by', 'none')}"
             remarks += Account(untested=(Doubt(suspicion, remedy),))
         else:

@@ -262,15 +262,13 @@ class Interpreter:
         given = reading.choices
         choices = {**given, "batch": is_batch} if isinstance(given, Mapping) else (is_batch, *given)
         self.had_open_receipt = True
-        successors = [
+        return [
             after
             for name in ([reading.action] if reading.action else names)
             for after in self._apply_one(
                 state, replace(reading, action=name, receives=None, choices=choices, assign=None), where
             )
         ]
-        self.lacked_message |= not successors
-        return successors
 
     # -- taking a step
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.common.errors import DscheckError
 from dscheck.trace_validation.attempt import Attempt
 from dscheck.trace_validation.events import Restart
-from dscheck.trace_validation.request import Order, Request
+from dscheck.trace_validation.request import Request
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -28,14 +28,6 @@ def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
     if is_inline and goals and goals[0].unshown:  # no later record could have shown these messages
         return _search_with_copies(model, replace(request, sends_are_inline=True), budget)
     return attempt
-
-
-def search_by_time(model: Model, request: Request, budget: Budget) -> Attempt:
-    """Search in the order of the time stamps; if that fails, let receipts wait for their messages."""
-    exact = search_fully(model, replace(request, order=Order.TIME), budget)
-    if exact.fits or exact.was_interrupted or not model.declared("receive"):
-        return exact
-    return search_fully(model, replace(request, order=Order.SKEWED_TIME), budget)
 
 
 def _search_with_copies(model: Model, request: Request, budget: Budget) -> Attempt:

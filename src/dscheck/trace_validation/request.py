@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from enum import Enum, auto
 from typing import Any, Final
 
 from dscheck.histories.sources.records import ReadOptions
@@ -12,17 +11,6 @@ from dscheck.trace_validation.logs import Source
 
 DEFAULT_MAX_HIDDEN: Final = 3
 DEFAULT_MAX_STEPS: Final = 100_000
-
-
-class Order(Enum):
-    """How time stamps restrict the order of events."""
-
-    ANY = auto()
-    """Not at all; an event that is taken too early is only counted."""
-    TIME = auto()
-    """Only events with equal time stamps can be swapped."""
-    SKEWED_TIME = auto()
-    """As TIME, but a receipt may wait for its message, since the sender's clock may be ahead."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,7 +38,8 @@ class Request:
     """The field by which the log was split into runs."""
     time_field: str = ""
     """The field of the time stamps, whether it was given or found."""
-    order: Order = Order.ANY
+    follows_time: bool = False
+    """Whether only events with equal time stamps can be swapped. Otherwise other swaps are counted."""
     counts_copies: bool = False
     """Whether equal messages stay apart, although the model's network would merge them."""
     sends_are_inline: bool = False

@@ -16,7 +16,6 @@ from dscheck.trace_validation.events import Event
 from dscheck.trace_validation.execution import Execution
 from dscheck.trace_validation.liberties import Liberty, add_liberty
 from dscheck.trace_validation.mismatch import Mismatch
-from dscheck.trace_validation.request import Order, Request
 from dscheck.trace_validation.sends import list_unshown
 from dscheck.trace_validation.state import Cells, Location, State, is_variable
 from dscheck.trace_validation.streams import Stream, get_clock_sum, get_time, is_before
@@ -25,6 +24,7 @@ from dscheck.trace_validation.ties import Ties
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.trace_validation.interpreter import Interpreter
+    from dscheck.trace_validation.request import Request
 
 _BEAM_WIDTH: Final = 32
 _MAX_DIAGNOSES: Final = 10
@@ -82,7 +82,7 @@ class Search:
         self._streams, self.has_clocks, self._tries_all_orders = streams, has_clocks, tries_all_orders
         self._hidden, self._max_hidden = hidden, request.max_hidden if hidden else 0
         self._keeps_run, self._last_event = request.keep_run, request.last_event
-        self._order = request.order
+        self._follows_time = request.follows_time
         self._is_partial = request.until is not None
         """Whether to find all states at the end of the first stream, instead of one at the end of all."""
         self._width = 1 if hidden or tries_all_orders else _BEAM_WIDTH
@@ -223,10 +223,9 @@ class Search:
             ]
         else:
             events.sort(key=lambda pair: pair[0] != self._current_stream)
-        if self._order is not Order.ANY:
-            events.sort(key=lambda pair: get_time(pair[1]))
-        if self._order is Order.TIME:
-            return [pair for pair in events if get_time(pair[1]) == get_time(events[0][1])]
+        if self._follows_time:
+            earliest = min(get_time(event) for _, event in events)
+            return [pair for pair in events if get_time(pair[1]) == earliest]
         return events
 
     def _count_order(
@@ -245,22 +244,15 @@ class Search:
         self, states: list[State], enabled: Sequence[tuple[int, Event]]
     ) -> Iterator[tuple[int, list[State]]]:
         """Yield the successors by the first event that has some, or by each if all orders are tried."""
-        if len(self._streams) == 1:
+        if len(self._streams) == 1 or self._tries_all_orders:
             yield from ((index, found) for index, event in enabled if (found := self._apply(states, event)))
             return
-        interpreter, fallback, deadline = self._interpreter, None, None
+        interpreter, fallback = self._interpreter, None
         for index, event in enabled:
-            if deadline is not None and get_time(event) > deadline:
-                break
             interpreter.touched = touched = set[Any]()
             interpreter.lacked_message = interpreter.had_open_receipt = False
             successors = self._apply(states, event)
             interpreter.touched = None
-            if self._order is Order.SKEWED_TIME and not interpreter.lacked_message:
-                deadline = get_time(event)
-            if self._tries_all_orders:
-                yield from [(index, successors)] if successors else ()
-                continue
             self.order_matters |= not self._is_local(index, touched)
             if successors and interpreter.lacked_message and not self.has_clocks:
                 fallback = fallback or (index, successors)  # its message may still be sent
