@@ -294,6 +294,16 @@ def test_refused_choice_is_found_by_allows_choice_and_an_empty_open_set_is_a_var
         conforms(Dice, Permissive)
 
 
+def test_forwarding_adapter_is_not_asked_about_messages() -> None:
+    class Forwarding(PingAdapter):
+        def __getattr__(self, name: str) -> Any:
+            if name.startswith("allows_"):
+                return lambda *_: False
+            raise AttributeError(name)
+
+    conforms(Pings, Forwarding)
+
+
 class Claim(NamedTuple):
     owner: Any
 

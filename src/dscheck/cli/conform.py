@@ -12,7 +12,7 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.console import show
-from dscheck.cli.help_sections import option
+from dscheck.cli.help_sections import option, stack
 from dscheck.cli.model_commands import ModelCommand, get_model, model_arguments, pop_model_params
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options import allow_vacuous, integer_parser, parse_seconds, strict_option
@@ -36,6 +36,41 @@ _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page, with a sequence diagram of a failure.", HTML),
 )
+_RUN_OPTIONS = (
+    _runs(
+        "--cover",
+        type=click.Choice(COVER_KINDS),
+        default="transitions",
+        show_default=True,
+        help="Take every action, every path through each method, or every transition.",
+    ),
+    _runs(
+        "--budget",
+        type=integer_parser(minimum=1),
+        metavar="N",
+        default=20_000,
+        show_default=True,
+        help="Steps of all covering runs together. Beyond it, the covered share is reported.",
+    ),
+    _runs("--depth", type=integer_parser(minimum=1), metavar="N", help="Maximum length of a run."),
+    _runs(
+        "--walks",
+        type=integer_parser(minimum=0),
+        metavar="N",
+        default=100,
+        show_default=True,
+        help="Random runs of PROGRAM after the cover.",
+    ),
+    _runs("--seed", type=integer_parser(), metavar="N", default=0, help="Seed of the random runs."),
+    _runs(
+        "--fault",
+        "faults",
+        type=click.Choice(FAULTS),
+        metavar="NAME",
+        multiple=True,
+        help=f"Take this fault of the model as a step; repeatable. One of {', '.join(FAULTS)}.",
+    ),
+)
 
 
 class ConformCommand(ModelCommand):
@@ -52,39 +87,7 @@ class ConformCommand(ModelCommand):
 
 @click.command(cls=ConformCommand, no_args_is_help=True, context_settings={"allow_extra_args": True})
 @model_arguments("Runs")
-@_runs(
-    "--cover",
-    type=click.Choice(COVER_KINDS),
-    default="transitions",
-    show_default=True,
-    help="Take every action, every path through each method, or every transition.",
-)
-@_runs(
-    "--budget",
-    type=integer_parser(minimum=1),
-    metavar="N",
-    default=20_000,
-    show_default=True,
-    help="Steps of all covering runs together. Beyond it, the covered share is reported.",
-)
-@_runs("--depth", type=integer_parser(minimum=1), metavar="N", help="Maximum length of a run.")
-@_runs(
-    "--walks",
-    type=integer_parser(minimum=0),
-    metavar="N",
-    default=100,
-    show_default=True,
-    help="Random runs of PROGRAM after the cover.",
-)
-@_runs("--seed", type=integer_parser(), metavar="N", default=0, help="Seed of the random runs.")
-@_runs(
-    "--fault",
-    "faults",
-    type=click.Choice(FAULTS),
-    metavar="NAME",
-    multiple=True,
-    help=f"Take this fault of the model as a step; repeatable. One of {', '.join(FAULTS)}.",
-)
+@stack(*_RUN_OPTIONS)
 @allow_vacuous("Runs")
 @strict_option("Runs")
 @_adapter(

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
-from inspect import Parameter, isawaitable, iscoroutinefunction, signature
+from inspect import Parameter, getattr_static, isawaitable, iscoroutinefunction, signature
 from traceback import format_exception_only
 from typing import Any, Final
 
@@ -40,13 +40,17 @@ class PythonDriver(Driver):
         self.walker = ModelWalker(model, ())
         with self.open_run(self.walker.initial[0]):
             self._validate(model)
-            self.guards = [
-                guard
-                for guard, method in _ALLOWS.items()
-                if guard and hasattr(self._adapter, method) and method not in self.walker.methods
-            ]
+            self.guards = [guard for guard, method in _ALLOWS.items() if guard and self._has_hook(method)]
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
+
+    def _has_hook(self, name: str) -> bool:
+        """The later hooks must be defined, so that an older adapter's `__getattr__` does not supply them."""
+        if name == "allows":
+            return hasattr(self._adapter, name)
+        return (
+            name not in self.walker.methods and getattr_static(self._adapter._adapter, name, None) is not None
+        )
 
     def _validate(self, model: Model) -> None:
         for declared in (*model.declared("action"), *model.declared("receive")):
