@@ -15,7 +15,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import DscheckError
-from dscheck.common.limits import enforce_limits
+from dscheck.common.limits import Budget, enforce_limits
 from dscheck.common.mappings import MappingOptions, get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.spelling import suggest
@@ -119,10 +119,8 @@ def follow(
 
         return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
     _check_arguments(mapping, max_hidden, max_steps, until, order_by, each, separate=separate)
-    function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
-    if function is not None:
-        read_options = read_options._replace(reads_text=partial(reads_text, bind_mapping(function, model)))
+    function, read_options = _select_mapping(model, mapping, read_options)
     with (
         size_limits(max_line, max_size),
         _open_sources(logs) as sources,
@@ -149,9 +147,25 @@ def follow(
             strict=strict,
             progress=progress,
         )
-        if separate or each:
-            return follow_runs(model, request, budget, _group_logs(logs, sources) if separate else None)
-        return follow_logs(model, request, budget)
+        return _follow_request(model, request, budget, _group_logs(logs, sources) if separate else None)
+
+
+def _select_mapping(
+    model: Model, mapping: Callable[..., Any] | str | None, options: ReadOptions
+) -> tuple[Callable[..., Any] | None, ReadOptions]:
+    """Return the mapping, if any, and the options with which it gets the lines that it reads."""
+    function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
+    if function is None:
+        return None, options
+    return function, options._replace(reads_text=partial(reads_text, bind_mapping(function, model)))
+
+
+def _follow_request(
+    model: Model, request: Request, budget: Budget, groups: Mapping[str, Sequence[str]] | None
+) -> Validation:
+    if groups or request.each:
+        return follow_runs(model, request, budget, groups)
+    return follow_logs(model, request, budget)
 
 
 def _check_arguments(
