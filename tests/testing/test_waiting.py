@@ -7,6 +7,8 @@ import asyncio
 import queue
 import threading
 import time
+import typing
+from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 
 import pytest
@@ -319,3 +321,11 @@ def test_awaitable_that_gives_the_object_is_awaited_first():
             return asyncio.sleep(0, NarrowedLock()).__await__()
 
     assert "NarrowedLock is not linearizable" in assert_fails(Connecting)
+
+
+def test_function_that_returns_a_bare_awaitable_is_generated():
+    class Runner:
+        async def run(self, first: Callable[..., Awaitable], second: Callable[..., typing.Coroutine]) -> int:
+            return await first() + await second()
+
+    assert "always raised" not in assert_passes(Runner, calls=1)

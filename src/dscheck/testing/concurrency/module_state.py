@@ -220,7 +220,7 @@ class ModuleState:
     def _watch_variable(
         self, owner: Any, name: str, label: str, value: Any, depth: int = 0, *, is_written: bool = False
     ) -> None:
-        """Watch a variable unless it holds only code, and the variables inside its value."""
+        """Watch a variable unless it holds only code, and under its label those inside its value."""
         if (id(owner), name) in self._variables or name.startswith("__"):
             return
         cls = type(value)
@@ -230,12 +230,12 @@ class ModuleState:
         if depth == _MAX_DEPTH or issubclass(cls, type | ModuleType | Enum):
             return
         if cls is FunctionType and is_under_test(value):
-            for inner, cell in zip(value.__code__.co_freevars, value.__closure__ or (), strict=True):
-                self._watch_variable(cell, "cell_contents", f"{label}.{inner}", _read_cell(cell), depth + 1)
+            for cell in value.__closure__ or ():
+                self._watch_variable(cell, "cell_contents", label, _read_cell(cell), depth + 1)
         elif cls is SimpleNamespace or (is_under_test(cls) and not issubclass(cls, threading.local)):
             self._has_finalizers |= hasattr(cls, "__del__")
             for holder, inner, item in _iter_attributes(value):
-                self._watch_variable(holder, inner, f"{label}.{inner}", item, depth + 1)
+                self._watch_variable(holder, inner, label, item, depth + 1)
 
     def note_program(self, program: Program, are_tasks: bool) -> None:
         """Keep the program of the latest run for `stop_undoing`, if its first uses were undone."""

@@ -209,8 +209,8 @@ def _build_value_strategy(annotation: Any, result_types: set[Any], depth: int = 
     """Return a strategy for a few values of a type, or for LAST if another method returns that type."""
     if Callable in (annotation, get_origin(annotation)):
         result = (get_args(annotation) or (None,))[-1]
-        is_awaited = get_origin(result) in (Awaitable, Coroutine)
-        value_type = get_args(result)[-1] if is_awaited else result
+        is_awaited = (get_origin(result) or result) in (Awaitable, Coroutine)
+        value_type = (get_args(result) or (None,))[-1] if is_awaited else result
         return _build_value_strategy(value_type, result_types).map(partial(Gives, later=is_awaited))
     is_unconstrained = {annotation, get_origin(annotation)} & {Any, object, Hashable}
     if is_unconstrained or not (isinstance(annotation, type) or get_origin(annotation)):
