@@ -107,6 +107,11 @@ def test_correct_program_passes_with_its_account() -> None:
         ("if late: os.write(1, b'\\xff\\n')", 4, ["it is not JSON"]),
         ("if late: state['owner'] = 1", 4, ["'owner', but the model has no such variable"]),
         ("if late: state['network::sent'] = 1", 4, ["return a list of the messages"]),
+        (
+            "if op == 'state': reply = {'state': {k: v for k, v in state.items() if v}}",
+            3,
+            ["a violation may be hidden in", "(missing from the adapter's state after up to"],
+        ),
         ("sys.exit('no database')", 4, ["exited with status 1 instead of replying", "no database"]),
         (
             "reply = {'state': {op: {}}, 'allows': {op: None}}.get(op, {})",

@@ -126,13 +126,21 @@ def account_for_comparison(comparison: Comparison) -> Account:
     unseen = [
         name
         for name in walker.decode_variables(walker.initial[0])
-        if name not in comparison.compared | budgets
+        if name not in {*comparison.compared, *budgets}
     ]
     if walker.model.declared("receive") and SENT not in comparison.compared:
         unseen.insert(0, SENT)
     left_out = (
         [Omission(_join(unseen), len(unseen), "not in the adapter's state", ignored=True)] if unseen else []
     )
+    if gaps := [name for name, count in comparison.compared.items() if count < counts["step"]]:
+        missing = counts["step"] - min(comparison.compared.values())
+        reason = (
+            f"missing from the adapter's state after up to {missing:,} of {plural(counts['step'], 'step')}"
+        )
+        remedy = "return the same variables every time, also if they are null, zero or empty"
+        is_doubt = comparison.driver.may_drop_variables
+        left_out.append(Omission(_join(gaps), len(gaps), reason, remedy, may_hide_violation=is_doubt))
     if not comparison.driver.guards:
         reason = "the adapter is not asked what it allows"
         left_out.append(Omission("steps that the model forbids", 1, reason, ignored=True))

@@ -46,6 +46,8 @@ class Driver(ABC):
     name: str
     guards: Collection[Guard]
     """Those of which the adapter can say whether the implementation would pass them."""
+    may_drop_variables = False
+    """Whether a variable can be missing from a state by accident, as JSON encoders omit empty values."""
     state_call: str
     """For messages: what returns the adapter's state."""
 
@@ -90,8 +92,8 @@ class Comparison:
     def __init__(self, walker: ModelWalker, driver: Driver) -> None:
         self.walker, self.driver = walker, driver
         self.counts: Counter[str] = Counter()
-        self.compared: set[str] = set()
-        """The variables that were compared after some step."""
+        self.compared: Counter[str] = Counter()
+        """After how many steps each variable was compared."""
         self.position = Walk(())
         """The current walk, up to the step in progress."""
 
@@ -122,7 +124,7 @@ class Comparison:
             raise DriverError(DIFFERS, *lines)
         if call is not None:
             self.counts["comparison"] += len(variables) + len(answers)
-            self.compared.update(variables)
+            self.compared.update(variables.keys())
 
     def _compare_variables(
         self, actual: Mapping[str, Any], state: StateKey, call: Call | None

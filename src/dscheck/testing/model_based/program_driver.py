@@ -29,6 +29,8 @@ _EXPECTED: Final = {
 class ProgramDriver(Driver):
     """Sends requests to one process for all runs, and starts another after a crash."""
 
+    may_drop_variables = True
+
     def __init__(
         self, walker: ModelWalker, command: Sequence[str], timeout: float, guards: Collection[Guard]
     ) -> None:
