@@ -96,6 +96,18 @@ def test_time_stamps_are_found_before_json(tmp_path):
     assert follow(Mutex, tmp_path, order_by="prefix").verdict is VIOLATED
 
 
+@pytest.mark.parametrize("epoch", [0, 1_800_000_000])
+def test_a_time_stamp_that_goes_back_does_not_hide_the_others(epoch):
+    def stamp(time):
+        return {"ts": epoch + time}
+
+    first = hold("c1", 5, 4, stamp) + hold("c1", 10, 19, stamp)
+    assert follow(Mutex, first, hold("c2", 13, 14, stamp)).verdict is UNDECIDED
+    result = follow(Mutex, first, hold("c2", 23, 24, stamp))
+    assert result
+    assert "the field ts goes back at log 1, line 2" in str(result)
+
+
 def test_counters_of_each_log_and_durations_are_no_time_stamps():
     def stamp(time):
         return {"seq": time, "wait_time": 5 - time, "expires_at": 10**9 + time}

@@ -17,6 +17,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.trace_validation.liberties import describe_liberties
 from dscheck.trace_validation.matching import abridge, describe
+from dscheck.trace_validation.time_stamps import MAX_DESCENTS
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.attempt import Attempt
@@ -35,8 +36,6 @@ COVERAGE_REASONS: Final = {
 }
 _MAX_FIELDS: Final = 30
 _MAX_SUSPECTS: Final = 5
-_MAX_DESCENTS: Final = 1 / 3
-"""A field that goes back in a larger share of the lines is no time stamp, but perhaps a duration."""
 
 
 def measure_coverage(attempt: Attempt) -> Coverage:
@@ -121,8 +120,13 @@ def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
         yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
     for name, where in attempt.interpreter.omitted_entries.items():
         yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
+    if reader.first_late_line:
+        yield (
+            f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that log "
+            f"were taken in their order; to sort them, use {format_option('order_by', request.time_field)}"
+        )
     descents, has_clocks = reader.descents, attempt.search and attempt.search.has_clocks
-    if descents and 0 < descents.count <= _MAX_DESCENTS * reader.event_count and not has_clocks:
+    if descents and 0 < descents.count <= MAX_DESCENTS * reader.event_count and not has_clocks:
         yield (
             f"the field {descents.field} goes back at line {descents.first_line:,}, but the lines were taken "
             f"in their order; to sort them, use {format_option('order_by', descents.field)}"

@@ -120,6 +120,8 @@ class EventReader:
         """Whether some reading shows sent messages with their step, and whether one shows them alone."""
         self.files_by_actor: dict[str, dict[str, None]] = {}
         """If there are several logs: those in which each node takes steps."""
+        self.first_late_line: Location | None = None
+        """If there are several logs with time stamps that no option names: where one first goes back."""
         self.descents: Descents | None = None
         """If there is one log, in the order of its lines: where its time stamps go back."""
 
@@ -135,7 +137,7 @@ class EventReader:
             try:
                 readings = self._read_record(record, where)
                 if readings and request.time_field:
-                    time = self._read_time(record, time)
+                    time = self._read_time(record, time, where)
                 if readings and request.each:
                     self._check_has_run(record, readings)
             except (KeyboardInterrupt, Restart):
@@ -154,11 +156,13 @@ class EventReader:
                 self.files_by_actor.setdefault(actor, {})[file] = None
             yield Event(where, readings, record, time, self.default.ignored)
 
-    def _read_time(self, record: Any, previous: Time | None) -> Time | None:
+    def _read_time(self, record: Any, previous: Time | None, where: Location) -> Time | None:
         """Return the time of an event. In a field that was not asked for, it may be missing or go back."""
         field = self._request.time_field
         time = read_time(value := get_path(record, field))
         if not self._request.order_by:
+            if time is not None and previous is not None and time < previous:
+                self.first_late_line = self.first_late_line or where
             return max((one for one in (time, previous) if one is not None), default=None)
         if time is None:
             problem = f"the record has no field {field}" if value is None else f"{field} is {describe(value)}"

@@ -29,8 +29,8 @@ _DATE_PREFIX: Final = 48
 """A date in a text must begin and end within this many characters."""
 _MIN_UNIX_TIME: Final = 10**9
 _MAX_DEPTH: Final = 3
-_MAX_DESCENTS: Final = 0.1
-"""The share of lines that a logger with several threads may write too late."""
+MAX_DESCENTS: Final = 1 / 3
+"""A field that goes back in a larger share of the lines is no time stamp, but perhaps a duration."""
 
 
 def get_path(record: Any, path: str) -> Any:
@@ -81,19 +81,22 @@ def is_time_stamp(path: str, value: Any) -> bool:
 def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str]) -> str:
     """Return a field that orders the records of several logs, from the first records of each; or "".
 
-    It rises in every log, and is a time stamp, or a sequence number that no two records share.
+    It is a time stamp, or a sequence number that no two records share. It must mostly rise in the logs,
+    unless it has both the name and the values of a time stamp.
     """
     samples = [records for records in samples if records]
     if len(samples) < 2:
         return ""
     paths = dict.fromkeys(chain.from_iterable(map(iter_paths, samples[0])))
-    for path in sorted(paths, key=lambda path: path.lstrip("@_").lower() not in _TIME_WORDS):
+    for path in sorted(paths, key=lambda path: not _has_time_name(path)):
         if path.rpartition(".")[2] in excluded:
             continue
         values = [[get_path(record, path) for record in records] for records in samples]
         times = [[time for time in map(read_time, one) if time is not None] for one in values]
         joined = list(chain.from_iterable(times))
-        if sum(map(bool, times)) < 2 or len(set(joined)) < 2 or not all(map(_rises, times)):
+        if sum(map(bool, times)) < 2 or len(set(joined)) < 2:
+            continue
+        if not (_mostly_rise(times) or (_has_time_name(path) and min(joined) >= _MIN_UNIX_TIME)):
             continue
         is_sequence = not _SEQUENCE_WORDS.isdisjoint(_list_words(path)) and len(set(joined)) == len(joined)
         if is_sequence or any(is_time_stamp(path, value) for value in values[0]):
@@ -130,5 +133,10 @@ class Descents:
         self.last = value
 
 
-def _rises(times: Sequence[Time]) -> bool:
-    return sum(later < earlier for earlier, later in pairwise(times)) <= _MAX_DESCENTS * len(times)
+def _has_time_name(path: str) -> bool:
+    return path.rpartition(".")[2].lstrip("@_").lower() in _TIME_WORDS
+
+
+def _mostly_rise(times_by_log: Sequence[Sequence[Time]]) -> bool:
+    pairs = [pair for times in times_by_log for pair in pairwise(times)]
+    return sum(later < earlier for earlier, later in pairs) <= MAX_DESCENTS * len(pairs)
