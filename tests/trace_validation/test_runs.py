@@ -108,6 +108,21 @@ def test_a_time_stamp_that_goes_back_does_not_hide_the_others(epoch):
     assert "the field ts goes back at log 1, line 2" in str(result)
 
 
+def test_each_log_may_have_its_own_name_for_its_time_stamps():
+    first = hold("c1", 1, 9, lambda time: {"ts": 1_800_000_000 + time})
+    second = hold("c2", 3, 4, lambda time: {"time": 1_800_000_000 + time})
+    assert 'order_by="ts,time"' in str(follow(Mutex, first, second))
+    assert follow(Mutex, first, second, order_by="ts,time").verdict is VIOLATED
+
+
+def test_time_stamps_in_different_units_order_nothing():
+    first = hold("c1", 1, 9, lambda time: {"ts": 1_800_000_000 + time})
+    second = hold("c2", 3, 4, lambda time: {"ts": 1000 * (1_800_000_000 + time)})
+    assert "undecided, because the time stamps of log 1 and log 2" in follow(Mutex, first, second).sentence()
+    with pytest.raises(DscheckError, match="different units"):
+        follow(Mutex, first, second, order_by="ts")
+
+
 def test_counters_of_each_log_and_durations_are_no_time_stamps():
     def stamp(time):
         return {"seq": time, "wait_time": 5 - time, "expires_at": 10**9 + time}

@@ -73,13 +73,12 @@ def build_account(attempt: Attempt) -> Account:
     checked = [Exercise("event", attempt.furthest)]
     if request.properties:
         checked.append(Exercise("invariant", len(request.properties)))
-    remedy = "check that the mapping returns readings with an action or a received message"
     goal = attempt.search.goals[0] if attempt.search and attempt.fits else None
     own = Account(
         left_out=tuple(omission for omission in omissions if omission.count),
         exercised=tuple(checked) if attempt.furthest else (),
         assumptions=tuple(_list_assumptions(attempt, goal)),
-        untested=() if interpreter.taken else (Doubt("the log shows no step of the model", remedy),),
+        untested=tuple(_list_doubts(attempt)),
         warnings=tuple(_list_warnings(attempt, goal)) if goal else (),
         allow_vacuous=request.allow_vacuous,
         strict=request.strict,
@@ -90,6 +89,15 @@ def build_account(attempt: Attempt) -> Account:
 def describe_hidden(attempt: Attempt) -> str:
     limit = plural(attempt.request.max_hidden, "hidden step")
     return f"at most {limit} between two events ({', '.join(attempt.request.hidden or ())})"
+
+
+def _list_doubts(attempt: Attempt) -> Iterator[Doubt]:
+    if not attempt.interpreter.taken:
+        remedy = "check that the mapping returns readings with an action or a received message"
+        yield Doubt("the log shows no step of the model", remedy)
+    if attempt.reader.unit_conflict:
+        remedy = f"convert them, or ignore them with {format_option('order_by', 'none')}"
+        yield Doubt(attempt.reader.unit_conflict, remedy)
 
 
 def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
@@ -122,8 +130,8 @@ def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
         yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
     if reader.first_late_line:
         yield (
-            f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that log "
-            f"were taken in their order; to sort them, use {format_option('order_by', request.time_field)}"
+            f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that "
+            f"log keep their order; to sort them, use {format_option('order_by', request.time_field)}"
         )
     descents, has_clocks = reader.descents, attempt.search and attempt.search.has_clocks
     if descents and 0 < descents.count <= MAX_DESCENTS * reader.event_count and not has_clocks:

@@ -28,7 +28,14 @@ from dscheck.trace_validation.saved_trace import TraceRecord, read_trace_record
 from dscheck.trace_validation.shiviz import ShiVizRecord
 from dscheck.trace_validation.state import Location
 from dscheck.trace_validation.steps import get_step_name
-from dscheck.trace_validation.time_stamps import Descents, Time, get_path, read_time
+from dscheck.trace_validation.time_stamps import (
+    Descents,
+    Time,
+    get_first,
+    get_path,
+    have_different_units,
+    read_time,
+)
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -110,7 +117,9 @@ class EventReader:
     def __init__(self, interpreter: Interpreter, request: Request) -> None:
         self._request, mapping = request, request.mapping
         self._interpreter, self._model = interpreter, interpreter.context.model
-        self.default = DefaultMapping(interpreter, list(filter(None, (request.time_field, request.each))))
+        self.default = DefaultMapping(
+            interpreter, list(filter(None, (*request.time_field.split(","), request.each)))
+        )
         self._map = self._map_by_default if mapping is None else bind_mapping(mapping, self._model)
         self._map_itf = ItfMapping(interpreter, self.default)
         self.event_count = self.passed_over = 0
@@ -120,6 +129,9 @@ class EventReader:
         """Whether some reading shows sent messages with their step, and whether one shows them alone."""
         self.files_by_actor: dict[str, dict[str, None]] = {}
         """If there are several logs: those in which each node takes steps."""
+        self._first_times: dict[str, Time] = {}
+        self.unit_conflict = ""
+        """Describes two logs whose time stamps cannot be compared, if there are any."""
         self.first_late_line: Location | None = None
         """If there are several logs with time stamps that no option names: where one first goes back."""
         self.descents: Descents | None = None
@@ -159,7 +171,9 @@ class EventReader:
     def _read_time(self, record: Any, previous: Time | None, where: Location) -> Time | None:
         """Return the time of an event. In a field that was not asked for, it may be missing or go back."""
         field = self._request.time_field
-        time = read_time(value := get_path(record, field))
+        time = read_time(value := get_first(record, field))
+        if previous is None and time is not None:
+            self._check_unit(time, where.file)
         if not self._request.order_by:
             if time is not None and previous is not None and time < previous:
                 self.first_late_line = self.first_late_line or where
@@ -169,6 +183,15 @@ class EventReader:
             option = format_option("order_by")
             raise LogError(f"{problem}; {option} needs a number, or a date such as 2026-11-24T01:35:00Z")
         return time
+
+    def _check_unit(self, time: Time, file: str) -> None:
+        """Compare the first time stamp of a log with those of the others."""
+        for other, first in self._first_times.items():
+            if have_different_units(time, first):
+                self.unit_conflict = f"the time stamps of {other} and {file} have different units"
+        self._first_times[file] = time
+        if self.unit_conflict and self._request.order_by:
+            raise LogError(f"{self.unit_conflict}; convert them to one unit")
 
     def _check_has_run(self, record: Any, readings: Sequence[Reading]) -> None:
         """Refuse an event without the field that splits the log, but not a fault: all runs share those."""

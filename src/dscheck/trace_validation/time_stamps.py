@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from decimal import Decimal
 from itertools import chain, pairwise
+from math import isclose
 from typing import Any, Final
 
 from dscheck.histories.formats.columns.cells import parse_time
@@ -43,6 +44,11 @@ def get_path(record: Any, path: str) -> Any:
     return get_path(record[outer], inner) if inner and outer in record else None
 
 
+def get_first(record: Any, paths: str) -> Any:
+    """Return the first field that a record has, of several that are separated by commas."""
+    return next((value for path in paths.split(",") if (value := get_path(record, path)) is not None), None)
+
+
 def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
     """Yield the paths of a record's fields that are no objects themselves."""
     for name, value in record.items() if isinstance(record, Mapping) and depth else ():
@@ -68,6 +74,14 @@ def read_time(value: Any) -> Time | None:
     return None
 
 
+def have_different_units(first: Time, second: Time) -> bool:
+    """Return whether two times are about the same Unix time, but one is in seconds and one in ms, say."""
+    smaller, larger = sorted((first, second))
+    if smaller < _MIN_UNIX_TIME or larger > _MIN_UNIX_TIME**3:
+        return False
+    return any(isclose(smaller * 1000**power, larger, rel_tol=0.01) for power in (1, 2, 3))
+
+
 def _list_words(path: str) -> set[str]:
     return {word.lower() for word in _WORD.findall(path.rpartition(".")[2])}
 
@@ -82,7 +96,8 @@ def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str])
     """Return a field that orders the records of several logs, from the first records of each; or "".
 
     It is a time stamp, or a sequence number that no two records share. It must mostly rise in the logs,
-    unless it has both the name and the values of a time stamp.
+    unless it has both the name and the values of a time stamp. If each log has its own name for its dates or
+    Unix times, the result lists them with commas.
     """
     samples = [records for records in samples if records]
     if len(samples) < 2:
@@ -100,6 +115,16 @@ def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str])
             continue
         is_sequence = not _SEQUENCE_WORDS.isdisjoint(_list_words(path)) and len(set(joined)) == len(joined)
         if is_sequence or any(is_time_stamp(path, value) for value in values[0]):
+            return path
+    own_fields = dict.fromkeys(_find_own_field(records[0], excluded) for records in samples)
+    return ",".join(own_fields) if len(own_fields) > 1 and all(own_fields) else ""
+
+
+def _find_own_field(record: Any, excluded: Collection[str]) -> str:
+    """Return a field of a record that holds a date or a Unix time."""
+    for path in sorted(iter_paths(record), key=lambda path: not _has_time_name(path)):
+        value = get_path(record, path)
+        if path not in excluded and is_time_stamp(path, value) and (read_time(value) or 0) >= _MIN_UNIX_TIME:
             return path
     return ""
 
