@@ -6,7 +6,20 @@ from typing import Any, NewType
 
 import pytest
 
-from dscheck import DscheckError, Model, ModelError, Node, Verdict, action, explore, follow, require, var
+from dscheck import (
+    DscheckError,
+    Message,
+    Model,
+    ModelError,
+    Node,
+    Verdict,
+    action,
+    explore,
+    follow,
+    receive,
+    require,
+    var,
+)
 
 Token = NewType("Token", str)
 
@@ -99,6 +112,7 @@ def test_the_step_limit_applies_to_many_open_arguments():
         ({"action": "deposit", "args": ["c1", 1.5]}, "amount of deposit is 1.5, which is no int"),
         ({"action": "deposit", "args": ["c1", 1e30]}, "which is no int"),
         ({"action": "note", "args": [7, 1, 1, []]}, "token of note is 7, which is no str"),
+        ({"action": "deposit", "args": ["c1", 10], "amount": 3}, 'is 10 in "args", but 3 in "amount"'),
         ({"action": "deposit", "args": ["c3", 1]}, "has no node 'c3'"),
     ],
 )
@@ -118,3 +132,31 @@ def test_searches_refuse_an_infinite_type():
         explore(Bank)
     with pytest.raises(ModelError, match=message):
         follow(Bank, story="deposit")
+
+
+class Grant(Message):
+    token: int
+
+
+class Lease(Model):
+    token: int = var(0)
+
+    def setup(self) -> None:
+        [self.clerk] = self.make(Clerk, 1, "c")
+
+    @action
+    def raise_by(self, token: int) -> None:
+        self.token += token
+        self.clerk.send(self.clerk, Grant(token=token))
+
+    @receive
+    def on_grant(self, c: Clerk, m: Grant) -> None: ...
+
+
+@pytest.mark.parametrize(("token", "verdict"), [(5, Verdict.HOLDS), (4, Verdict.VIOLATED)])
+def test_a_field_beside_the_arguments_or_the_message_is_the_variable(token, verdict):
+    log = [{"action": "raise_by", "token": 2}, {"action": "raise_by", "args": [3]}]
+    assert follow(Lease, [log[0], {**log[1], "token": token}]).verdict is verdict
+    assert (
+        follow(Lease, [*log, {"action": "on_grant", "msg": {"token": 3}, "token": token}]).verdict is verdict
+    )

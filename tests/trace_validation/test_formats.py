@@ -82,6 +82,15 @@ def test_plain_lines_reach_only_a_mapping_that_reads_text(run):
     assert "2 lines (without a record)" in str(result)
 
 
+def test_a_plain_line_that_names_a_step_is_not_dropped_in_silence(run):
+    with pytest.raises(DscheckError, match="line 2: the line has the step enter with an argument"):
+        run([ENTER, "WARN enter client=c2"])
+    assert run([ENTER, "WARN enter client=c2"], ignore_lines="WARN").verdict is Verdict.HOLDS
+    result = run([ENTER, "press enter to go on"])
+    assert result.verdict is Verdict.HOLDS
+    assert "line 2 names the step enter, but has no JSON" in str(result)
+
+
 def test_an_object_keeps_its_own_text(run):
     assert run(["INFO leave", 'x {"text": "INFO enter"}'], mapping=read_words).verdict is Verdict.HOLDS
 

@@ -94,14 +94,14 @@ class DefaultMapping:
         named = {parameter: rest.pop(parameter) for parameter in parameters if parameter in rest}
         parts = dict(self._pop_parts(rest))
         if named:
-            given = self._steps.order_arguments(str(name), parts.get("args", ()))
-            parts["args"] = {**dict(zip(parameters, given, strict=False)), **named}
+            parts["args"] = self._merge_arguments(str(name), parts.get("args", ()), named, rest)
         if self._has_numeric_level and str(rest.get("level")).lower() in _LOG_LEVELS:
             self.ignored["level"] = rest.pop("level")
             self.unused.setdefault("level", "")
         node = rest.pop("node", None)
         if name in self._steps.handlers and name not in self._steps.fixed:
-            parts["receives"] = {**self._pop_message_fields(str(name), rest), **parts.get("receives", {})}
+            message = parts.get("receives", {})
+            parts["receives"] = {**self._pop_message_fields(str(name), rest, message), **message}
         if "before" in parts:
             parts["before"] = self._qualify_shared_names(dict(self._flatten(parts["before"])))
         if rest or "after" in parts:
@@ -112,6 +112,23 @@ class DefaultMapping:
         if action is None and not any(parts.get(part) for part in ("receives", "sends", "before", "after")):
             raise LogError(f'the record has no field "action", and no variable of {self._model}. {_ADVICE}')
         return Reading(action, node=node, **parts)
+
+    def _merge_arguments(
+        self, step: str, listed: Any, named: dict[str, Any], rest: dict[str, Any]
+    ) -> dict[str, Any]:
+        """Return the arguments by name. A field that contradicts `args` goes back, if it is a variable."""
+        given = self._steps.order_arguments(step, listed)
+        arguments = dict(zip(self._steps.list_parameters(step), given, strict=False))
+        for name, value in named.items():
+            other = arguments.get(name, ...)
+            if other is ... or other == value or str(other) == str(value):
+                arguments[name] = value
+            elif name in self._variables:
+                rest[name] = value
+            else:
+                values = f'{describe(other)} in "args", but {describe(value)} in "{name}"'
+                raise LogError(f"the argument {name} of {step} is {values}. {_ADVICE}")
+        return arguments
 
     def _note_ignored(self, parameters: Sequence[str], *, is_open: bool, has_step: bool) -> None:
         """Classify the ignored fields of a record. `is_open` means that it leaves an argument unknown."""
@@ -175,9 +192,10 @@ class DefaultMapping:
         match = _VARIABLE.match(str(path))
         return match is not None and match[1] in self._names and match.string[match.end() :][:1] in "[)"
 
-    def _pop_message_fields(self, handler: str, rest: dict[str, Any]) -> dict[str, Any]:
+    def _pop_message_fields(self, handler: str, rest: dict[str, Any], message: Any) -> dict[str, Any]:
         classes = self._model._behaviour.list_received(handler)
         names = {field.name for cls in classes for field in fields(cls)}
+        names -= {name for name in self._variables if name in message}  # so the one beside it is the variable
         for name in sorted(names & rest.keys() & self._variables.keys()):
             raise LogError(
                 f'{name} may be a field of the message or a variable; put it in "message" or "state"'

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
+from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -153,8 +154,11 @@ def follow(
 def _select_mapping(
     model: Model, mapping: Callable[..., Any] | str | None, options: ReadOptions
 ) -> tuple[Callable[..., Any] | None, ReadOptions]:
-    """Return the mapping, if any, and the options with which it gets the lines that it reads."""
+    """Return the mapping, if any, and the options that decide about lines of plain text."""
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
+    methods = [*model.declared("action"), *model.declared("receive")]
+    parameters = {method.name: list(signature(method.function).parameters)[1:] for method in methods}
+    options = options._replace(step_parameters=parameters)
     if function is None:
         return None, options
     return function, options._replace(reads_text=partial(reads_text, bind_mapping(function, model)))

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from dscheck.common.account import Account
+from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.sources.rows import Header
@@ -19,6 +22,8 @@ from dscheck.trace_validation.saved_trace import SAVED_RESULT, TraceRecord, list
 from dscheck.trace_validation.shiviz import is_shiviz, list_shiviz_records
 
 FORMATS: Final = ("json", "table", "logfmt", "text", "shiviz", "itf")
+_WORD: Final = re.compile(r"\w++")
+_ASSIGNED_WORD: Final = re.compile(r"(?<!\w)(\w++)=")
 _MAX_DEPTH: Final = 100
 _MAX_BANNER_LINES: Final = 100_000
 _SHIVIZ_SAMPLE_LINES: Final = 40
@@ -29,6 +34,7 @@ class Log(RecordReader):
 
     _keeps_plain_lines: bool | None = None
     """Whether the mapping gets the lines of text among JSON lines. It is decided at the first one."""
+    _warnings: tuple[str, ...] = ()
 
     def is_saved_trace(self) -> bool:
         """Return whether dscheck wrote it, as a result of `explore` or in ITF."""
@@ -103,10 +109,23 @@ class Log(RecordReader):
                 break
         return super()._parse_json_lines(chain(start, lines))
 
-    def _read_plain_line(self, line: str) -> dict[str, Any] | None:
+    def _read_plain_line(self, line: str, number: int) -> dict[str, Any] | None:
         if self._wants_plain_lines(line):
             return LineRecord({"text": line.strip()}, prefix=line.strip())
-        return super()._read_plain_line(line)
+        steps = self._options.step_parameters or {}
+        for step in filter(steps.__contains__, _WORD.findall(line)):
+            if not set(_ASSIGNED_WORD.findall(line)).isdisjoint(steps[step]):
+                problem = f"the line has the step {step} with an argument, but is not JSON"
+                fix = 'read record["text"] in a mapping, or skip such lines with {ignore_lines=REGEX}'
+                raise HistoryError(problem, line=number, fix=fix)
+            if not self._warnings:
+                place = f"{self.name}, line {number:,}"
+                self._warnings = (f"{place} names the step {step}, but has no JSON and was left out",)
+        return super()._read_plain_line(line, number)
+
+    @property
+    def account(self) -> Account:
+        return super().account + Account(warnings=self._warnings)
 
     def _wants_plain_lines(self, line: str) -> bool:
         if self._keeps_plain_lines is None:

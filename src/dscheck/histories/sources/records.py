@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from io import StringIO
 from itertools import chain, islice
@@ -69,6 +69,8 @@ class ReadOptions(NamedTuple):
     """For `follow`: the format, if it is not to be detected."""
     reads_text: Callable[[str], bool] | None = None
     """For `follow`: returns whether the user's mapping looks at this line of plain text."""
+    step_parameters: Mapping[str, Sequence[str]] | None = None
+    """For `follow`: the names of the model's steps and their parameters, to notice events in plain text."""
 
 
 class RecordReader:
@@ -203,7 +205,7 @@ class RecordReader:
                 continue
             start = 0 if line[0] == "{" else self._find_object(line, number, record)
             if start is None:
-                if not line.isspace() and (plain := self._read_plain_line(line)):
+                if not line.isspace() and (plain := self._read_plain_line(line, number)):
                     yield number, plain
                 continue
             try:
@@ -227,7 +229,7 @@ class RecordReader:
             record.setdefault("prefix", prefix)
         return record
 
-    def _read_plain_line(self, line: str) -> dict[str, Any] | None:
+    def _read_plain_line(self, line: str, number: int) -> dict[str, Any] | None:
         """Return the record of a line of text among JSON lines, or count it as left out."""
         self._report.dropped[NO_RECORD] += 1
         return None
