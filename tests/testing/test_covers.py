@@ -157,14 +157,15 @@ def test_invalid_options_are_refused(options: dict[str, Any]) -> None:
         conforms(Counter, CounterAdapter, **options)
 
 
-def test_exception_of_the_model_is_an_error() -> None:
+def test_exception_of_the_model_is_an_error_only_within_the_length_of_runs() -> None:
     class Dividing(Counter):
         @action
         def reset(self) -> None:
-            self.count = 1 // (self.count - 5) * 0
+            self.count = 1 // (self.count - 9) * 0
 
     with pytest.raises(ModelError, match="ZeroDivisionError"):
         conforms(Dividing, CounterAdapter)
+    assert "where reset() raised ZeroDivisionError" in summarise(Dividing, CounterAdapter, steps=2)
 
 
 def test_pass_outside_pytest_prints_its_account(capsys) -> None:

@@ -99,6 +99,8 @@ def _find_missed_share(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
     if not share.is_total_exact:
         report = cover.search.first.report
         reason = f"the search was cut at {plural(report.states, 'state')} and depth {report.depth}"
+        if error := cover.search.first.error:
+            reason += f", where {error}"
         yield Omission("the rest of the state space", 1, reason, f"{_raise_budget()}, or use a smaller model")
 
 

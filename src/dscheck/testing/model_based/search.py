@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Search
 from dscheck.checker.rules.instances import STEPS
+from dscheck.common.errors import ModelError
 from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk, make_state_key
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ class Round:
         self._starts = {walk.states[-1]: walk for walk in reversed(starts)}
         self._misses: dict[StateKey, list[Call]] = {}
         """The new paths, by the state in which they were met."""
+        self.error: ModelError | None = None
+        """The first exception of a step."""
         system = walker.system
         initial = [system.encoding.slots.apply(state, [], []) for state in reversed(self._starts)]
         self._search = Search(system.rules, self, initial)
@@ -46,7 +49,10 @@ class Round:
             for footprint in walker.paths.find(tree, state):
                 walker.system.add_footprint(tree, footprint)
             if walker.system.instances[tree].kind in STEPS:
-                self._misses.setdefault(state, []).extend(walker.find_calls(tree, state))
+                try:
+                    self._misses.setdefault(state, []).extend(walker.find_calls(tree, state))
+                except ModelError as error:  # the engine stops there
+                    self.error = self.error or error
 
     def learn_updates(self, gaps: list[tuple[int, int]]) -> None:
         self._walker.system.learn_updates(gaps)
@@ -118,6 +124,8 @@ class PathSearch:
         starts = [Walk((state,)) for state in walker.initial]
         self.first = last = self._add(Round(walker, starts, states, MAX_DEPTH if depth is None else depth))
         """The search from the initial states."""
+        if self.first.error and (length is None or self.first.report.depth < length):
+            raise self.first.error
         is_at_depth = depth is not None and self.first.report.stop == "depth"
         self.is_complete = is_at_depth or self.first.report.stop == "exhausted"
         """Whether that search has expanded every state within `depth`."""
