@@ -257,4 +257,6 @@ def test_account_shows_the_mistake_in_a_method_that_always_raises():
         def show(self):
             return nmaes  # noqa: F821
 
-    assert "always raised NameError: name 'nmaes' is not defined" in assert_passes(Misspelt, calls=1)
+    assert "always raised NameError: name 'nmaes' is not defined" in assert_passes(
+        Misspelt, allow_vacuous=True
+    )

@@ -66,11 +66,14 @@ class _Variable:
 
     def __init__(self, label: str, read: Callable[[], Any], write: Callable[[Any], None]) -> None:
         self.label, self._read, self._write = label, read, write
+        self._value: Any = _MISSING
+        self._contents: list[object] | None = None
         self.save()
 
     def save(self) -> None:
-        self._value = self._read()
-        self._contents = _list_contents(self._value)
+        value = self._read()
+        if value is not self._value or self._contents is not None:
+            self._value, self._contents = value, _list_contents(value)
 
     @property
     def is_rebound(self) -> bool:
