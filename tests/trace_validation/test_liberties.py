@@ -301,6 +301,10 @@ def test_complete_sends_are_checked_for_a_last_step():
     assert "announce() sends Item(number=0) m1->m3 in the model" in result.reasons[0]
 
 
+def test_an_empty_list_of_sends_is_complete_too():
+    assert follow(Channel, [announce()], complete_sends=True).verdict is VIOLATED
+
+
 def test_a_log_with_sends_of_their_own_may_end_before_them():
     log = [{"action": "announce"}, {"sends": {"type": "Item", "dst": "m2"}}]
     result = follow(Channel, log, complete_sends=True)

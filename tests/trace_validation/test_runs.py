@@ -165,6 +165,14 @@ def test_every_event_needs_the_field_that_orders_it(stamp, problem):
         follow(Mutex, [*hold("c1", 1, 2), {"action": "enter", "node": "c1", **stamp}], order_by="ts")
 
 
+def test_a_clock_that_counts_events_of_a_missing_node_refutes_nothing():
+    ask, _, granted, *_ = cycle("c1", 1)
+    log = [{**ask, "clock": {"c1": 1}}, {**granted, "clock": {"c1": 2, "s1": 1}}]
+    assert "add the log of s1" in follow(Lock, log).reasons
+    log[1]["clock"]["s1"] = 0
+    assert follow(Lock, log).verdict is VIOLATED
+
+
 # -- several runs
 
 ENTER, LEAVE = ({"action": name, "node": "c1"} for name in ("enter", "leave"))

@@ -63,7 +63,7 @@ def list_uncovered(coverage: Coverage) -> list[Omission]:
 
 def build_account(attempt: Attempt) -> Account:
     """Return the account of the run that got furthest."""
-    interpreter, request, passed_over = attempt.interpreter, attempt.request, attempt.reader.passed_over
+    request, passed_over = attempt.request, attempt.reader.passed_over
     omissions = [
         Omission(plural(passed_over, "record"), passed_over, "passed over by the mapping", ignored=True),
         *_list_unused_fields(attempt),

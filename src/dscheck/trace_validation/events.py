@@ -128,7 +128,7 @@ class EventReader:
         self.has_inline_sends = self.has_separate_sends = False
         """Whether some reading shows sent messages with their step, and whether one shows them alone."""
         self.files_by_actor: dict[str, dict[str, None]] = {}
-        """If there are several logs: those in which each node takes steps."""
+        """With several logs or vector clocks: the logs in which each node takes steps."""
         self._first_times: dict[str, Time] = {}
         self.unit_conflict = ""
         """Describes two logs whose time stamps cannot be compared, if there are any."""
@@ -164,7 +164,7 @@ class EventReader:
                 self.descents.note(record, line)
             elif self.event_count == 1 and not name_file and request.order_by is None:
                 self.descents = Descents.find(record, self._interpreter.list_names())
-            if name_file and (actor := self._find_actor(readings[0])):
+            if (name_file or readings[0].clock) and (actor := self._find_actor(readings[0])):
                 self.files_by_actor.setdefault(actor, {})[file] = None
             yield Event(where, readings, record, time, self.default.ignored)
 
@@ -260,9 +260,9 @@ class EventReader:
             self.steps_named[get_step_name(reading.action)] += 1
         elif reading.receives is not None:
             self.steps_named["receive"] += 1
-        if reading.sends:
+        if reading.sends or type(reading.sends) is list:  # an empty list says that nothing is sent
             has_step = reading.action is not None or reading.receives is not None
             self.has_inline_sends |= has_step
-            self.has_separate_sends |= not has_step
+            self.has_separate_sends |= not has_step and bool(reading.sends)
         if reading.previous is not None:
             self._note(reading.previous)

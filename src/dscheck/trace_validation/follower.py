@@ -30,6 +30,7 @@ from dscheck.trace_validation.time_stamps import SAMPLE_SIZE, find_time_field
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
+    from dscheck.trace_validation.search import DeadEnd
 
 _EARLY_LINES: Final = 200
 _MAX_RESTARTS: Final = 100
@@ -108,6 +109,9 @@ def _conclude(attempt: Attempt, remarks: Account, budget: Budget) -> Validation:
         return report.describe_undecided(
             stop, [f"{format_option('max_hidden')} allows more", *report.advise()]
         )
+    if absent := _find_absent_node(attempt, search.dead_end):
+        stop = f"its vector clock counts events of {absent}, but the log has no step of that node"
+        return report.describe_undecided(stop, [f"add the log of {absent}"])
     if unlogged := find_unlogged_cause(attempt, budget):
         noun = "receipts" if unlogged == "receive" else "lost messages"
         advice = f"log them, or let the search guess them with {format_option('hidden', unlogged)}"
@@ -115,6 +119,15 @@ def _conclude(attempt: Attempt, remarks: Account, budget: Budget) -> Validation:
             f"the log shows no {noun}, and some could explain this line", [advice]
         )
     return report.describe_mismatch(search.dead_end)
+
+
+def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
+    """Return a node whose events precede the failing one by its vector clock, but are in no log."""
+    actors, nodes = attempt.reader.files_by_actor, attempt.interpreter.variables.nodes
+    if not (dead_end.event and dead_end.event.clock and actors) or attempt.request.hidden is not None:
+        return ""
+    cited = (str(name) for name, count in dead_end.event.clock.items() if count > 0)
+    return next((name for name in cited if name in nodes and name not in actors), "")
 
 
 # -- time stamps that no option names
