@@ -251,14 +251,16 @@ class PairSearch:
                 self._check_extended(case, client, call, [preemption])
 
     def _check_triples(self, case: _Case, budget: Budget) -> None:
-        """Run the conflicting preemptions with each further call of client 2 that affects the first call."""
+        """Run the conflicting preemptions with each further call of client 2 that depends on the first."""
         first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
         points = {point for point, rank in enumerate(self._rank(first, second)) if rank is Rank.CONFLICTING}
         preemptions = [
             one for point, one in _number_preemptions(self._run_sequentially(case)) if point in points
         ]
+        end, prober = first.footprint.end, self._prober
         for number, call in enumerate(self._calls):
-            if overlaps(self._prober.changed_names[number], first.footprint.end.used) and not budget.is_spent:
+            writes = overlaps(prober.changed_names[number], end.used)
+            if (writes or overlaps(end.changed, prober.used_names[number])) and not budget.is_spent:
                 self._check_extended(case, 1, call, preemptions)
 
     def _check_extended(
