@@ -142,7 +142,10 @@ def test_state_in_a_file_is_not_taken_for_unchanged(tmp_path):
 def test_account_states_the_coverage(capsys):
     few = settings(max_examples=1)
     linearizable(Store, settings=few, schedules=1000)()
-    assert "6 of 6 pairs of methods, in 125 of 125 cases from 5 of 5 states" in capsys.readouterr().out
+    assert (
+        "6 of 6 pairs of methods in their likeliest cases; 125 of 125 cases in full, from 5 of 5 states"
+        in capsys.readouterr().out
+    )
     linearizable(Store, settings=few, schedules=20)()
     assert "the budget cut the enumeration" in capsys.readouterr().out
 

@@ -140,6 +140,20 @@ class TwoFieldsOfTasks(TwoFields):
         return first, self._second
 
 
+class TwoReads(TwoFields):
+    """Only two reads in a row show that the writes of `victim` are separate."""
+
+    def victim(self):
+        self._first = 1
+        self._second = 1
+
+    def other(self):
+        return self._first
+
+    def later(self):
+        return self._second
+
+
 class Ticket:
     pass
 
@@ -167,7 +181,7 @@ class Desk:
     "cls",
     [
         *(TruthTest, EqualReplacement, Alias, Reflection, Nested),
-        *(ReadsBeforeLock, FairLock, TwoFields, TwoFieldsOfTasks),
+        *(ReadsBeforeLock, FairLock, TwoFields, TwoFieldsOfTasks, TwoReads),
     ],
 )
 def test_race_is_not_skipped(cls):

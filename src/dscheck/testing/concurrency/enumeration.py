@@ -30,9 +30,9 @@ _FAILURE_SHARE: Final = 0.25
 """After the first failure, the part of the remaining budget that may go to finding others."""
 _MAX_OBSERVED: Final = 6
 """For each pair of methods, the number of unexpected final states that are examined with a third call."""
-_DELAYS: Final = {Rank.CONFLICTING: 1, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
+_DELAYS: Final = {Rank.CONFLICTING: 1, Rank.SIMILAR: 4, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
 """The first case of a class gets to the preemptions of a rank when this many have got to the conflicting."""
-_TRIPLE_DELAY: Final = 12
+_TRIPLE_DELAY: Final = 6
 
 
 class _Case(NamedTuple):
@@ -149,11 +149,12 @@ class PairSearch:
                 rounds[counts[kind] * _DELAYS[rank]].append(_Task(case, rank, is_required))
             if ranks[0] is Rank.CONFLICTING and len(case.prefix) < _MAX_PREFIX and self._max_calls > 1:
                 rounds[counts[kind] * _TRIPLE_DELAY].append(_Task(case, Rank.CONFLICTING, is_triple=True))
-        return [
-            task
-            for _, tasks in sorted(rounds.items())
-            for task in interleave(tasks, lambda task: (task.case.first, task.case.second))
-        ]
+
+        def classify_roughly(task: _Task) -> Hashable:
+            first, second = cases[task.case]
+            return first.behaviour, second.footprint.end.changed
+
+        return [task for _, tasks in sorted(rounds.items()) for task in interleave(tasks, classify_roughly)]
 
     def _needs_runs(self, first: Probe, second: Probe, done: int, limit: Rank) -> bool:
         """Return whether a case may have a preemption with a rank above `done`, up to `limit`."""
@@ -179,7 +180,8 @@ class PairSearch:
             program = self._build_program(case)
             oracle = self._checker.begin(program)
             sequential = self._run_sequentially(case)
-            self._checker.check_run(program, oracle, *sequential)
+            if done < 0:
+                self._checker.check_run(program, oracle, *sequential)
             runs: dict[tuple[int, int], _Run] = {}
             for point, preemption in _number_preemptions(sequential):
                 ranks = self._rank(first, second)  # it changes once a call is known to wait
@@ -253,7 +255,7 @@ class PairSearch:
     def _check_triples(self, case: _Case, budget: Budget) -> None:
         """Run the conflicting preemptions with each further call of client 2 that depends on the first."""
         first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
-        points = {point for point, rank in enumerate(self._rank(first, second)) if rank is Rank.CONFLICTING}
+        points = {point for point, rank in enumerate(self._rank(first, second)) if rank <= Rank.SIMILAR}
         preemptions = [
             one for point, one in _number_preemptions(self._run_sequentially(case)) if point in points
         ]

@@ -17,7 +17,9 @@ from dscheck.testing.concurrency.introspection import get_attributes
 from dscheck.testing.concurrency.operations import CallRecord, Program, take_snapshot
 from dscheck.testing.concurrency.scheduling_points import ExecutedLine
 
-_STATISTIC: Final = re.compile(r"(?:^|_)(?:hits?|miss|misses|evictions|stats?|last|peak|max|cache)(?:_|$)")
+_STATISTIC: Final = re.compile(
+    r"(?:^|_)(?:hits?|miss|misses|lookups|evictions|stats?|last|peak|max|cache)(?:_|$)"
+)
 _MAPPINGS: Final = (dict, defaultdict, OrderedDict, Counter)
 _SEQUENCES: Final = (str, bytes, list, tuple, deque, set, frozenset)
 _MAX_ITEMS: Final = 20

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence, Set
 from enum import IntEnum
+from itertools import groupby
+from math import ceil
 from types import FrameType
 from typing import Final, NamedTuple
 
@@ -26,8 +28,9 @@ _REFLECTIVE_NAMES: Final = frozenset(
     """.split()  # noqa: SIM905 - one word a line would be long
 )
 """With these, code can reach an attribute without naming it."""
-_MAX_FINGERPRINTS: Final = 60
-"""A call with more steps is analysed only up to there."""
+_MAX_POINTS: Final = 100
+"""A call with more is analysed only up to there."""
+_POINTS_PER_SERIES: Final = 4
 
 
 class Rank(IntEnum):
@@ -35,10 +38,12 @@ class Rank(IntEnum):
 
     CONFLICTING = 0
     """The other call can run, and one of the two changes what the other uses."""
-    UNLOCKED = 1
-    LOCKED = 2
+    SIMILAR = 1
+    """The same, but nearby points stand for this one."""
+    UNLOCKED = 2
+    LOCKED = 3
     """The other call needs a lock that is held."""
-    INDEPENDENT = 3
+    INDEPENDENT = 4
     """The run equals a sequential one."""
 
 
@@ -98,16 +103,29 @@ def rank_preemptions(first: Footprint, second: Footprint, *, second_waits: bool)
     is_exact, entry, other = first.is_exact and second.is_exact, second.entry, second.end
     awaited = entry.lock if entry and second_waits and not overlaps(first.end.changed, entry.used) else None
     ranks = []
-    for point in first.points:
+    preamble = first.entry.choices if first.entry else 0
+    for number, point in enumerate(first.points):
         excluding = frozenset() if first.hands_over else point.locks & first.acquired
         conflicts = overlaps(point.effects, other.used) or overlaps(other.effects, point.used)
         if is_exact and (not conflicts or awaited in excluding):
             ranks.append(Rank.INDEPENDENT)
         elif excluding & second.acquired:
             ranks.append(Rank.LOCKED)
+        elif number < preamble and not overlaps(other.changed - {OWN}, point.used):
+            ranks.append(Rank.UNLOCKED)  # any step counts as a use of OWN, even a call of another method
         else:
             ranks.append(Rank.CONFLICTING if conflicts else Rank.UNLOCKED)
-    return ranks
+    return _thin_out(ranks)
+
+
+def _thin_out(ranks: Sequence[Rank]) -> list[Rank]:
+    """Keep a few evenly spaced points of each long series of conflicting ones. Most races span several."""
+    thinned: list[Rank] = []
+    for rank, group in groupby(ranks):
+        length = len(list(group))
+        spacing = ceil(length / _POINTS_PER_SERIES) if rank is Rank.CONFLICTING else 1
+        thinned += [rank if offset % spacing == spacing // 2 else Rank.SIMILAR for offset in range(length)]
+    return thinned
 
 
 class ProbeChoices(PairChoices):
@@ -143,22 +161,25 @@ class ProbeChoices(PairChoices):
         self._written: set[str] = set()
         self._changed: set[str] = set()
         self._has_begun = False
+        self._state = start
+        """The latest fingerprint."""
 
     def choose(self, options: int, actors: Sequence[str]) -> int:
         if self.is_past_prefix:
             self._is_alone &= options == 2 and sorted(actors) == ["client 1", SECOND_CLIENT]
-            self._is_alone &= len(self._points) < _MAX_FINGERPRINTS
-            if len(self._points) < _MAX_FINGERPRINTS:
-                state = self._take(self._instance, self._locks)
+            self._is_alone &= len(self._points) < _MAX_POINTS
+            if len(self._points) < _MAX_POINTS:
                 self._note_locks()
-                self._points.append(self._note_state(state))
+                self._points.append(self._note_progress())
         return super().choose(options, actors)
 
     def build_footprint(self, paths: dict[object, int], subject: Subject) -> Footprint:
         """Return the footprint after the run. `paths` numbers the paths, and is extended."""
         is_alone = self._is_alone and self.final is not None and not subject.own_work.total()
         self._used |= self._loaded
-        end = self._note_state(self.final or self._start)
+        self._state = self.final or self._start
+        self._note_state()
+        end = self._build_progress(self._state.held)
         points = [point._replace(used=self._add_aliases(point.used)) for point in self._points]
         entry = self._entry and self._entry._replace(used=self._add_aliases(self._entry.used))
         # the locks of tasks are fair: a waiter gets in at the next `await`, or before the next acquisition
@@ -179,8 +200,8 @@ class ProbeChoices(PairChoices):
             if not self.is_past_prefix:
                 return
             self._has_begun = True
-            self._note_state(self._take(self._instance, self._locks))  # this also finds the locks
-        if len(self._points) >= _MAX_FINGERPRINTS:
+            self._note_progress()
+        if len(self._points) >= _MAX_POINTS:
             return
         self._note_locks()
         offset, code = frame.f_lasti, frame.f_code
@@ -199,20 +220,30 @@ class ProbeChoices(PairChoices):
         held = self._locks.list_held()
         if acquired := sorted(held - self._held):
             if not self._acquisitions and len(acquired) == 1:
-                progress = self._note_state(self._take(self._instance, self._locks))
+                progress = self._note_progress()
                 if not progress.changed and len(progress.locks) == 1:
                     self._entry = Entry(acquired[0], self._used_before_step, len(self._points))
             self._acquisitions += acquired
         self._held = held
 
-    def _note_state(self, state: Fingerprint) -> Progress:
-        self.is_complete &= state.is_complete
-        self._aliases |= state.aliases
-        self._changed |= state.list_differences(self._start)
+    def _note_progress(self) -> Progress:
+        """Look at the state. If nothing can be skipped anyway, once is enough to find the locks."""
+        if self._state is self._start or (self.is_complete and self._is_alone):
+            self._state = self._take(self._instance, self._locks)
+            self._note_state()
+        return self._build_progress(self._locks.list_held())
+
+    def _note_state(self) -> None:
+        self.is_complete &= self._state.is_complete
+        self._aliases |= self._state.aliases
+        self._changed |= self._state.list_differences(self._start)
+
+    def _build_progress(self, held: frozenset[Lock]) -> Progress:
         for written in self._written:  # an object may have been replaced by an equal one
-            self._changed.update(name for name, part in state.parts.items() if written in (name, *part))
+            parts = self._state.parts.items()
+            self._changed.update(name for name, part in parts if written == name or written in part)
         self._written.clear()
-        return Progress(self._used, frozenset(self._changed), state.held ^ self._start.held)
+        return Progress(self._used, frozenset(self._changed), held ^ self._start.held)
 
     def _add_aliases(self, names: Iterable[str]) -> frozenset[str]:
         reached = set(names)

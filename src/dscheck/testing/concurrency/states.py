@@ -5,10 +5,14 @@ from __future__ import annotations
 import asyncio
 import gc
 import logging
+import re
 import sys
 import threading
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping
+from datetime import date, datetime, timedelta
+from decimal import Decimal
+from enum import Enum
 from functools import lru_cache, partial
 from itertools import chain, islice
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
@@ -19,7 +23,9 @@ from dscheck.testing.concurrency.patched_locks import PatchedLock
 from dscheck.testing.concurrency.scheduling_points import TEST_TOOLS, TraceScope
 
 _MAX_ITEMS: Final = 1_000
-_ATOMS: Final = frozenset({NoneType, bool, int, float, complex, str, bytes, range})
+_ATOMS: Final = frozenset(
+    {NoneType, bool, int, float, complex, str, bytes, range, date, datetime, timedelta, Decimal, re.Pattern}
+)
 _CONTAINERS: Final = (list, tuple, deque, set, frozenset, bytearray)
 _TRANSPARENT: Final = frozenset({object, dict, OrderedDict, defaultdict, *_CONTAINERS})
 """The classes written in C whose whole state can be read."""
@@ -144,7 +150,7 @@ class _Walk:
             if cls is str:
                 data.append(value)
             elif cls in _ATOMS:
-                data.append((repr(value) if cls is float else value, cls))
+                data.append((repr(value) if cls in (float, Decimal) else value, cls))
             elif id(value) in self._seen:
                 place = self._seen[id(value)][0]
                 data.append(place)
@@ -166,8 +172,10 @@ class _Walk:
         if issubclass(cls, PatchedLock) or cls in _TASK_LOCKS or cls in _SEMAPHORES:
             self._locks.add(self._name, value)
             return _list_lock_contents(value)
-        if issubclass(cls, logging.Logger | asyncio.AbstractEventLoop):
+        if issubclass(cls, logging.Logger | asyncio.AbstractEventLoop) or cls.__module__ == "typing":
             return []
+        if issubclass(cls, Enum):
+            return [value._name_ or value._value_]
         if issubclass(cls, type | ModuleType | FunctionType | BuiltinFunctionType):
             return self._list_code_contents(value)
         if cls in (MethodType, CellType):

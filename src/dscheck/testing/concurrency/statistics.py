@@ -30,8 +30,8 @@ class Coverage(NamedTuple):
 
     def __str__(self) -> str:
         return (
-            f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods, "
-            f"in {self.cases:,} of {plural(self.all_cases, 'case')} "
+            f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods in their likeliest cases; "
+            f"{self.cases:,} of {plural(self.all_cases, 'case')} in full, "
             f"from {self.states:,} of {plural(self.all_states, 'state')}"
         )
 

@@ -89,7 +89,7 @@ _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search."""
 _MIN_PROGRAMS: Final = 20
 """One generated program gets at most this fraction of the budget."""
-_PAIRS_SHARE: Final = 0.7
+_PAIRS_SHARE: Final = 0.8
 """The part of the budget that may go to the enumeration."""
 _ARGUMENTS_REMEDY: Final = (
     "annotate its parameters, or give strategies, as in "
@@ -222,6 +222,8 @@ class _TestRunner:
                     self._check_examples(phase, examples, self._seconds / len(phases))
                 share = self._budget.remaining * _PAIRS_SHARE / len(phases)
                 self._coverage = [self._check_pairs(phase, share) for phase in phases]
+                reserve = self._seconds * (1 - _PAIRS_SHARE)  # a slow object may have overrun the budget
+                self._budget = Budget(self._subject.work, max(self._budget.remaining, reserve))
                 share = self._budget.remaining / 2 / len(phases)
                 for phase in phases:
                     self._check_self_pairs(phase, share)
@@ -235,8 +237,9 @@ class _TestRunner:
         self._keep_first_uses(phases)
         account = self._build_account(phases)
         require_nonvacuous(self._name, account)
-        covered = ("covered", "; ".join(map(str, self._coverage)))
-        rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), covered, *account.doubt_rows()))
+        labels = [f"{'tasks' if one.are_tasks else 'threads'}: " * (len(phases) > 1) for one in phases]
+        covered = [("covered", f"{label}{one}") for label, one in zip(labels, self._coverage, strict=True)]
+        rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), *covered, *account.doubt_rows()))
         return "\n".join([f"{self._name}: no violation found", *rows])
 
     def _plan_phases(self) -> list[_Phase]:
