@@ -173,6 +173,12 @@ def test_a_clock_that_counts_events_of_a_missing_node_refutes_nothing():
     assert follow(Lock, log).verdict is VIOLATED
 
 
+@pytest.mark.parametrize(("other", "verdict"), [("", VIOLATED), (', "db": 2', UNDECIDED)])
+def test_a_shiviz_log_may_lack_a_host_that_is_no_node(tmp_path, other, verdict):
+    (log := tmp_path / "run.log").write_text(f'enter\nc1 {{"c1": 1}}\nenter\nc1 {{"c1": 2{other}}}\n')
+    assert follow(Mutex, log, format="shiviz").verdict is verdict
+
+
 # -- several runs
 
 ENTER, LEAVE = ({"action": name, "node": "c1"} for name in ("enter", "leave"))

@@ -134,6 +134,8 @@ class EventReader:
         """Describes two logs whose time stamps cannot be compared, if there are any."""
         self.first_late_line: Location | None = None
         """If there are several logs with time stamps that no option names: where one first goes back."""
+        self.hosts: set[str] = set()
+        """Those of a ShiViz log, also if the mapping passes over their events."""
         self.descents: Descents | None = None
         """If there is one log, in the order of its lines: where its time stamps go back."""
 
@@ -243,6 +245,7 @@ class EventReader:
         for reading in readings:
             self._note(reading)
         if type(record) is ShiVizRecord:
+            self.hosts.add(str(record["host"]))
             return record.add_clock(readings, is_split=bool(self._request.each))
         return readings
 

@@ -123,11 +123,12 @@ def _conclude(attempt: Attempt, remarks: Account, budget: Budget) -> Validation:
 
 def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
     """Return a node whose events precede the failing one by its vector clock, but are in no log."""
-    actors, nodes = attempt.reader.files_by_actor, attempt.interpreter.variables.nodes
+    hosts, nodes = attempt.reader.hosts, attempt.interpreter.variables.nodes
+    actors = hosts or attempt.reader.files_by_actor.keys()
     if not (dead_end.event and dead_end.event.clock and actors) or attempt.request.hidden is not None:
         return ""
     cited = (str(name) for name, count in dead_end.event.clock.items() if count > 0)
-    return next((name for name in cited if name in nodes and name not in actors), "")
+    return next((name for name in cited if (hosts or name in nodes) and name not in actors), "")
 
 
 # -- time stamps that no option names
