@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from typing import Any, NamedTuple
 
 import pytest
@@ -303,6 +304,12 @@ def test_forwarding_adapter_is_not_asked_about_messages() -> None:
             raise AttributeError(name)
 
     conforms(Pings, Forwarding)
+
+
+@pytest.mark.parametrize(("method", "error"), [("increment", AssertionError), ("state", DscheckError)])
+def test_adapter_that_exits_fails_the_test(method: str, error: type[Exception]) -> None:
+    with pytest.raises(error, match="SystemExit"):
+        conforms(BoundedCounter, type("Exiting", (CounterAdapter,), {method: lambda _: sys.exit(0)}))
 
 
 class Claim(NamedTuple):

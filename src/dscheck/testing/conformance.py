@@ -90,9 +90,12 @@ def conforms(
         length=max(0, steps),
         depth=None if steps > 0 else 0,
     )
-    driver = PythonDriver(model if isinstance(model, Model) else model(), adapter)
     strictness = Account(allow_vacuous=allow_vacuous, strict=strict)
-    result = check_conformance(driver.walker, driver, options, _search_mismatch, strictness)
+    try:
+        driver = PythonDriver(model if isinstance(model, Model) else model(), adapter)
+        result = check_conformance(driver.walker, driver, options, _search_mismatch, strictness)
+    except SystemExit as raised:  # with status 0, it would end a script as if the test had passed
+        raise DscheckError(f"the adapter raised {raised!r} outside a step, which ended the test") from raised
     if result.verdict is Verdict.VIOLATED:
         raise CheckFailed(result)
     if result.account.untested:

@@ -83,7 +83,7 @@ class PythonDriver(Driver):
     def step(self, call: Call) -> None:
         try:
             getattr(self._adapter, call.name)(*call.plain_args)
-        except Exception as raised:
+        except (Exception, SystemExit) as raised:
             error = "".join(format_exception_only(raised)).strip()
             raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}") from raised
 
