@@ -290,7 +290,7 @@ def test_clients_acquire_a_condition(cls):
 
 
 def test_future_of_asyncio_is_awaited():
-    first = [[("__await__",)], [("set_result", 1), ("result",)], [("cancel",)]]
+    first = [[("__await__",)], [("set_result", 1), ("result",), ("exception",)], [("cancel",)]]
     assert "it always raised" not in assert_passes(lambda: asyncio.Future(), first=first)
 
 
