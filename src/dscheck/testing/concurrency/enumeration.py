@@ -33,6 +33,8 @@ _MAX_OBSERVED: Final = 6
 _DELAYS: Final = {Rank.CONFLICTING: 1, Rank.SIMILAR: 4, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
 """The first case of a class gets to the preemptions of a rank when this many have got to the conflicting."""
 _TRIPLE_DELAY: Final = 6
+_UNCHECKED: Final = -1
+"""Below every rank."""
 
 
 class _Case(NamedTuple):
@@ -102,7 +104,9 @@ class PairSearch:
             if self.failures and not is_failing:
                 budget, is_failing = Budget(work, budget.remaining * _FAILURE_SHARE), True
             is_current = name_count == self._subject.scope.name_count
-            if not self._needs_runs(*cases[case], -1, Rank.LOCKED) and (is_current or budget.is_spent):
+            if not self._needs_runs(*cases[case], _UNCHECKED, Rank.LOCKED) and (
+                is_current or budget.is_spent
+            ):
                 self._checked[case] = Rank.LOCKED
             elif not budget.is_spent and self._name_pair(case) not in self.failures:
                 try:
@@ -112,16 +116,23 @@ class PairSearch:
                         self._check_triples(case, budget)
                 except ProgramFailed as failure:
                     self.failures[self._name_pair(case)] = self._shrink(case, failure)
+        return self._measure(tasks, len(cases), len(probes), state_count)
+
+    def _measure(self, tasks: Sequence[_Task], cases: int, states: int, all_states: int) -> Coverage:
         names = {call[0] for call in self._calls}
         required = (task for task in tasks if task.is_required)
-        missed = {self._name_pair(one.case) for one in required if self._checked.get(one.case, -1) < one.rank}
+        missed = {
+            self._name_pair(one.case)
+            for one in required
+            if self._checked.get(one.case, _UNCHECKED) < one.rank
+        }
         return Coverage(
             pairs=len(set(map(self._name_pair, self._checked)) - missed),
             all_pairs=len(names) * (len(names) + 1) // 2,
             cases=sum(rank is Rank.LOCKED for rank in self._checked.values()),
-            all_cases=len(cases),
-            states=len(probes),
-            all_states=state_count,
+            all_cases=cases,
+            states=states,
+            all_states=all_states,
         )
 
     def _list_cases(self, probes: Mapping[Prefix, Sequence[Probe]]) -> dict[_Case, tuple[Probe, Probe]]:
@@ -174,13 +185,13 @@ class PairSearch:
 
     def _check_case(self, case: _Case, limit: Rank, budget: Budget) -> None:
         """Run the preemptions up to a rank, and note that in `_checked` if the budget suffices."""
-        done, name_count = self._checked.get(case, -1), self._subject.scope.name_count
+        done, name_count = self._checked.get(case, _UNCHECKED), self._subject.scope.name_count
         first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
         if self._needs_runs(first, second, done, limit):
             program = self._build_program(case)
             oracle = self._checker.begin(program)
             sequential = self._run_sequentially(case)
-            if done < 0:
+            if done == _UNCHECKED:
                 self._checker.check_run(program, oracle, *sequential)
             runs: dict[tuple[int, int], _Run] = {}
             for point, preemption in _number_preemptions(sequential):
