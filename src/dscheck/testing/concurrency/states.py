@@ -18,9 +18,9 @@ from itertools import chain, islice
 from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
 from typing import Any, Final, NamedTuple
 
-from dscheck.testing.concurrency.introspection import get_attributes
+from dscheck.testing.concurrency.introspection import TEST_TOOLS, get_attributes
 from dscheck.testing.concurrency.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling_points import TEST_TOOLS, TraceScope
+from dscheck.testing.concurrency.scheduling_points import TraceScope
 
 _MAX_ITEMS: Final = 1_000
 _ATOMS: Final = frozenset(
@@ -121,12 +121,13 @@ class _Walk:
             self._name, value = pending.popleft()
             data = list(self.parts.get(self._name, ()))
             self._room += len(data)
-            if id(value) not in self._seen and _has_named_attributes(type(value)):
+            cls: Any = type(value)
+            if id(value) not in self._seen and _has_named_attributes(cls):
                 attributes = get_attributes(value)
                 pending += attributes.items()
                 self._seen[id(value)] = (self._name, len(data)), value
-                self.is_complete &= _is_transparent(type(value))
-                self._add_values(data, [type(value), *self._list_items(value)])
+                self.is_complete &= _is_transparent(cls)
+                self._add_values(data, [cls, *self._list_items(value)])
             else:
                 self._add_values(data, [value])
             self.parts[self._name] = tuple(data)
@@ -238,7 +239,7 @@ def _list_lock_contents(lock: Any) -> list[object]:
     if isinstance(lock, PatchedLock):
         return []
     spare_permits = max(getattr(lock, "_value", 0) - 1, 0)
-    return [spare_permits, lock._cond if isinstance(lock, _SEMAPHORES) else len(lock._waiters or ())]
+    return [spare_permits, lock._cond if type(lock) in _SEMAPHORES else len(lock._waiters or ())]
 
 
 def _is_plain_function(value: Any) -> bool:
