@@ -130,6 +130,14 @@ def test_a_mapping_gets_decoded_states(run):
     assert run(QUINT, mapping=read).verdict is Verdict.HOLDS
 
 
+def test_a_mapping_that_reads_the_states_gets_the_whole_document(run):
+    def read(document):
+        return [Reading("go_idle") for _ in document["states"][:1]]
+
+    result = run(QUINT, mapping=read)
+    assert (result.verdict, "go_idle" in str(result)) == (Verdict.VIOLATED, True)
+
+
 @pytest.mark.parametrize(
     ("states", "message"),
     [

@@ -29,7 +29,7 @@ from dscheck.trace_validation.derived_sets import memoize_derived_sets
 from dscheck.trace_validation.events import bind_mapping, find_mapping
 from dscheck.trace_validation.follower import follow_logs
 from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS
-from dscheck.trace_validation.line_records import reads_text
+from dscheck.trace_validation.line_records import reads_field
 from dscheck.trace_validation.logs import FORMATS, Log, Source, explain_deep_records
 from dscheck.trace_validation.matching import abridge, quote
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, Request
@@ -161,7 +161,7 @@ def _select_mapping(
     options = options._replace(step_parameters=parameters)
     if function is None:
         return None, options
-    return function, options._replace(reads_text=partial(reads_text, bind_mapping(function, model)))
+    return function, options._replace(reads_field=partial(reads_field, bind_mapping(function, model)))
 
 
 def _follow_request(

@@ -30,24 +30,24 @@ class LineRecord(dict[str, Any]):
         return super().get(name, self.extras.get(name, default))
 
 
-class _ObservedLine(dict[str, Any]):
-    """A line of text that notes whether its text is asked for."""
+class _ObservedRecord(dict[str, Any]):
+    """A record that notes whether one of its fields is asked for."""
 
     was_read = False
 
     def __getitem__(self, name: str) -> Any:
-        self.was_read |= name == "text"
+        self.was_read |= name in self
         return super().__getitem__(name)
 
     def get(self, name: str, default: Any = None) -> Any:
-        self.was_read |= name == "text"
+        self.was_read |= name in self
         return super().get(name, default)
 
 
-def reads_text(mapping: Callable[[Any], Any], line: str) -> bool:
-    """Return whether a mapping looks at the text of a line without JSON, or else is meant for JSON alone."""
-    record = _ObservedLine(text=line)
-    with suppress(Exception):  # an error after it has read the text comes again, with its place
+def reads_field(mapping: Callable[[Any], Any], name: str, value: Any) -> bool:
+    """Return whether a mapping looks at the only field of a record, or else is meant for other records."""
+    record = _ObservedRecord({name: value})
+    with suppress(Exception):  # an error after it has read the field comes again, with its place
         for _ in mapping(record):  # it may be a generator
             pass
     return record.was_read

@@ -44,10 +44,10 @@ class Log(RecordReader):
             return bool(SAVED_RESULT.match(head)) or (self._is_itf(head) and is_own_itf(head))
 
     def _is_itf(self, head: bytes) -> bool:
-        """Return whether to read ITF. A mapping with a path of records gets the JSON as it is."""
+        """Return whether to read ITF. A mapping that finds the states itself gets the JSON as it is."""
         if self._options.format is not None:
             return self._options.format == "itf"
-        return self._options.records is None and is_itf(head)
+        return self._options.records is None and is_itf(head) and not self._is_read("states", [])
 
     def _parse(self, head: bytes) -> Iterator[Record]:
         chosen = self._options.format
@@ -129,9 +129,11 @@ class Log(RecordReader):
 
     def _wants_plain_lines(self, line: str) -> bool:
         if self._keeps_plain_lines is None:
-            reads_text = self._options.reads_text
-            self._keeps_plain_lines = reads_text is not None and reads_text(line.strip())
+            self._keeps_plain_lines = self._is_read("text", line.strip())
         return self._keeps_plain_lines
+
+    def _is_read(self, name: str, value: Any) -> bool:
+        return self._options.reads_field is not None and self._options.reads_field(name, value)
 
 
 class Excerpt(NamedTuple):

@@ -67,8 +67,8 @@ class ReadOptions(NamedTuple):
     other words between them; and the cells of W3C logs and of columns of fixed width."""
     format: str | None = None
     """For `follow`: the format, if it is not to be detected."""
-    reads_text: Callable[[str], bool] | None = None
-    """For `follow`: returns whether the user's mapping looks at this line of plain text."""
+    reads_field: Callable[[str, Any], bool] | None = None
+    """For `follow`: returns whether the user's mapping looks at a field with this name and value."""
     step_parameters: Mapping[str, Sequence[str]] | None = None
     """For `follow`: the names of the model's steps and their parameters, to notice events in plain text."""
 
