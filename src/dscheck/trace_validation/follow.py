@@ -84,7 +84,7 @@ def follow(
         complete_sends: Whether the log shows every message that is sent.
         order_by: The field with the time stamps by which the events are sorted, such as "ts" or "meta.time".
             With "none", the logs are one run in an unknown order, whatever their fields and nodes suggest.
-        each: The field whose values tell the runs in the logs apart, such as a transaction's id.
+        each: The field whose values distinguish the runs in the logs, such as a transaction's id.
         separate: Whether each log is a run of its own; for a single folder, each file or folder in it.
         max_steps: Give up after trying this many steps without getting further in the log.
         until: Stop at this line of the first log, and list the possible states.
