@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import itertools
+import re
 import threading
 import time
 
@@ -110,7 +111,7 @@ class LocalParser(Parser):
 
 def test_results_are_compared_by_their_data():
     report = assert_fails(Parser)
-    assert "words=['a', 'a']" in report
+    assert re.search(r"parse\('a'\) returned <Document \S+ words=\['b'\]", report)
     assert "self._words = []  (writes _words)" in report
     assert_passes(LocalParser)
 
