@@ -195,6 +195,26 @@ def test_second_client_passes_its_result_during_a_preemption():
     assert f"[('victim',)], [('other',), ('give_back', {LAST!r})]" in str(raised.value)
 
 
+class Gate:
+    def __init__(self):
+        self._changed, self._round = threading.Condition(), 0
+
+    def wait_for_next(self):
+        with self._changed:
+            seen = self._round
+            return self._changed.wait_for(lambda: self._round > seen, timeout=5)
+
+    def announce(self):
+        with self._changed:
+            self._round += 1
+            self._changed.notify_all()
+
+
+def test_second_call_may_have_choices_of_its_own(capsys):
+    linearizable(Gate, **ONE_PROGRAM)()
+    assert "3 of 3 pairs of methods" in capsys.readouterr().out
+
+
 def build_wide_class(lock, is_racy):
     """Return a class of tasks with eight counters, in which each method checks a flag before the lock."""
 

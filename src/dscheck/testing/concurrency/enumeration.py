@@ -219,9 +219,9 @@ class PairSearch:
         entry = second.footprint.entry
         if not entry or second.behaviour in self._waits or not first.is_exact or first.hands_over:
             return
-        if entry.lock in first.points[point].locks & first.acquired and not overlaps(
-            first.end.changed, entry.used
-        ):
+        # the later points are choices inside the second call, such as an early timeout
+        is_held = point < len(first.points) and entry.lock in first.points[point].locks & first.acquired
+        if is_held and not overlaps(first.end.changed, entry.used):
             ends = {call.client: call.completed for call in run.operations}
             self._waits[second.behaviour] = (
                 ends[0] is not None

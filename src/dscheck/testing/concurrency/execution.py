@@ -263,6 +263,7 @@ class ProgramRun:
         if is_early:
             calls.early_timeout, self.scheduler.may_time_out_early = next(self._events), False
             calls.timed_out_early = next(iter(running), None)
+            self._subject.assumptions.add("a timeout expires beside a running call only where that was tried")
         else:
             calls.timed_out += running
 
