@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
@@ -21,6 +22,7 @@ from dscheck import (
     require,
     var,
 )
+from dscheck.checker.traces.itf import render_itf
 
 
 def nest_tuples(depth: int) -> Any:
@@ -104,6 +106,13 @@ class Chosen(Once):
         choose((nest_tuples(5_000),))
 
 
+class ChosenCycle(Once):
+    def do(self) -> None:
+        cycle: list[Any] = []
+        cycle += [cycle, cycle]
+        choose([cycle])
+
+
 class Raised(Once):
     def do(self) -> None:
         raise ValueError(nest_tuples(5_000))
@@ -147,6 +156,7 @@ class Many(Once):
     ("model", "shown"),
     [
         (Chosen, "chose "),  # the rest depends on the recursion limit
+        (ChosenCycle, "nested too deeply"),
         (StoresHostile, "<Hostile, whose repr raises ValueError>"),
         (Large, hex(10**5_000)),
         (Many, "99998, 99999)"),
@@ -156,6 +166,7 @@ def test_a_trace_can_show_any_value(model: type[Model], shown: str) -> None:
     result = explore(model())
     assert result.verdict is Verdict.VIOLATED
     assert shown in str(result)
+    assert len(json.loads(render_itf(result.trace, ""))["states"]) == len(result.trace.steps) + 1
 
 
 def test_an_unprintable_exception_makes_the_model_invalid() -> None:

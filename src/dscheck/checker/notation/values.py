@@ -21,7 +21,7 @@ from dscheck.common.text import escape_unprintable
 
 _ATOMS: Final = frozenset((type(None), bool, int, str, bytes))
 """Classes whose own ``==`` compares their whole content."""
-_MAX_DEPTH: Final = 100
+MAX_DEPTH: Final = 100
 """The maximum nesting of a value; all traversals are recursive."""
 _MUTABLE = "which can change in place without the checker noticing"
 _OPAQUE = "whose content is opaque, so the checker cannot compare two of them"
@@ -168,7 +168,7 @@ def _safe_repr(value: object) -> str:
 
 def check_value(value: object, context: object) -> None:
     """Raise ModelError, with a fix, if a value is mutable or cannot be compared with others."""
-    if problem := _find_problem(value, _MAX_DEPTH):
+    if problem := _find_problem(value, MAX_DEPTH):
         raise ModelError(f"{context}: {problem}")
 
 
@@ -187,7 +187,7 @@ def _find_problem(value: Any, depth: int) -> str | None:
         return f"{format_value(value)} is {reason}"
     if not depth:
         return (
-            f"a value is nested more than {_MAX_DEPTH} levels deep; "
+            f"a value is nested more than {MAX_DEPTH} levels deep; "
             "write one tuple, (*xs, x) rather than (xs, x), or several variables"
         )
     for name, part in zip(repeat(""), value) if is_plain else inspect_type(cls).parts(value):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
-from dscheck.checker.notation.values import format_value, in_order
+from dscheck.checker.notation.values import MAX_DEPTH, format_value, in_order
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.run import Collection, Place
@@ -54,6 +54,13 @@ def make_entry(cell: Place | Collection, encoded: Any) -> Entry:
 
 
 def encode_value(value: Any) -> Any:
+    try:
+        return _encode(value, 0)
+    except RecursionError:  # unlike a variable, an option of `choose` may have any depth, or contain itself
+        return {"#unserializable": format_value(value)}
+
+
+def _encode(value: Any, depth: int) -> Any:
     if (name := get_name(value)) is not None:
         return name
     if isinstance(value, bool | str):
@@ -62,12 +69,16 @@ def encode_value(value: Any) -> Any:
         return {"#bigint": str(int(value))}
     if value is None:
         return {"tag": "Null", "value": {}}  # Python readers cannot name a class None
+    if depth > MAX_DEPTH:
+        raise RecursionError  # before `json.dumps` does
     if (parts := list_fields(value)) is not None:
-        return {"tag": type(value).__name__, "value": encode_fields(parts)}
+        record = {name: _encode(part, depth + 1) for name, part in parts.items()}
+        return {"tag": type(value).__name__, "value": record}
     if isinstance(value, Items | list):
-        return list(map(encode_value, value))
+        return [_encode(item, depth + 1) for item in value]
     if isinstance(value, tuple | frozenset):
-        return {"#tup" if isinstance(value, tuple) else "#set": list(map(encode_value, in_order(value)))}
+        items = [_encode(item, depth + 1) for item in in_order(value)]
+        return {"#tup" if isinstance(value, tuple) else "#set": items}
     return {"#unserializable": format_value(value)}
 
 
