@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.common.limits import Budget
 
-_SEVERITY: Final = (Verdict.VIOLATED, Verdict.UNDECIDED, Verdict.HOLDS)
+_SEVERITY: Final = {Verdict.HOLDS: 0, Verdict.UNDECIDED: 1, Verdict.VIOLATED: 2}
 _MAX_REMARKS: Final = 6
 
 
@@ -97,8 +97,9 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
 
     Its place, reasons and trace are those of the first run that does not fit, or else is undecided.
     """
-    worst = min(runs, key=lambda run: _SEVERITY.index(run.verdict))
-    verdicts = Counter(run.verdict for run in runs)
+    worst = max(runs, key=lambda run: _SEVERITY[run.verdict])
+    fitting = sum(run.verdict is Verdict.HOLDS for run in runs)
+    violated = sum(run.verdict is Verdict.VIOLATED for run in runs)
     coverage: dict[str, dict[str, bool]] = {}
     liberties = Counter[str]()
     for run in runs:
@@ -122,11 +123,11 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
         allow_vacuous=worst.account.allow_vacuous,
         strict=worst.account.strict,
     )
-    verdict = account.verdict(complete=verdicts[Verdict.HOLDS] == count)
-    undecided = count - verdicts[Verdict.HOLDS] - verdicts[Verdict.VIOLATED]
-    if verdicts[Verdict.VIOLATED]:
-        verdict, verb = Verdict.VIOLATED, "does" if verdicts[Verdict.VIOLATED] == 1 else "do"
-        headline = f"{verdicts[Verdict.VIOLATED]:,} of {plural(count, 'run')} {verb} not fit {worst.model}"
+    verdict = account.verdict(complete=fitting == count)
+    undecided = count - fitting - violated
+    if violated:
+        verdict, verb = Verdict.VIOLATED, "does" if violated == 1 else "do"
+        headline = f"{violated:,} of {plural(count, 'run')} {verb} not fit {worst.model}"
     elif undecided:
         headline = f"{undecided:,} of {plural(count, 'run')} {'is' if undecided == 1 else 'are'} undecided"
     elif verdict is Verdict.HOLDS:
