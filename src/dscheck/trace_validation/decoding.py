@@ -41,6 +41,8 @@ class _Renderer:
         self._sorted: dict[int, list[Any]] = {}
         self._texts: dict[int, str] = {}
         """The members of sets, and their text, by the id of the cell's value."""
+        self._ranks: dict[Cell, dict[int, int]] = {}
+        """The order of each set's members in the last state. Sorting from there needs few comparisons."""
 
     def format(self, cell: Cell, value: Any) -> str:
         if isinstance(cell, Collection) and cell.universe is not None:
@@ -67,8 +69,13 @@ class _Renderer:
     def _sort(self, cell: Cell, value: Any) -> list[Any]:
         if id(value) not in self._sorted:
             members = [place.key for place in value] if isinstance(cell, Collection) else list(value)
-            is_plain = {*map(type, members)} in ({int}, {str})
-            members.sort(key=None if is_plain else lambda member: self._map(order, [member])[0])
+            if {*map(type, members)} in ({int}, {str}):
+                members.sort()
+            else:
+                ranks = self._ranks.get(cell, {})
+                members.sort(key=lambda member: ranks.get(id(member), len(ranks)))
+                members.sort(key=lambda member: self._map(order, [member])[0])
+                self._ranks[cell] = {id(member): rank for rank, member in enumerate(members)}
             self._sorted[id(value)] = members
         return self._sorted[id(value)]
 

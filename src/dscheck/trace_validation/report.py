@@ -95,11 +95,11 @@ class Report:
             reasons.append(f"another run that fits up to {violation[1]} violates {violation[0]} there")
         states = [
             {**format_variables(goal.variables), "in_flight": format_value(frozenset(goal.in_flight))}
-            for goal in search.goals
+            for goal in (() if until is None else search.goals)
         ]
         distinct = tuple({tuple(state.values()): state for state in states}.values())
         result = self._build(verdict, headline, reasons, search.goals[0], account)
-        return replace(result, states=() if until is None else distinct)
+        return replace(result, states=distinct)
 
     def describe_undecided(self, stop: str, advice: Sequence[str]) -> Validation:
         search = self._attempt.search
