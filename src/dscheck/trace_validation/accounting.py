@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields, replace
+from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.marks import declared_in
@@ -15,7 +16,7 @@ from dscheck.checker.search.accounting import find_revision_omissions
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
-from dscheck.trace_validation.liberties import describe_liberties
+from dscheck.trace_validation.liberties import Liberty, describe_liberties
 from dscheck.trace_validation.matching import abridge, describe
 from dscheck.trace_validation.time_stamps import MAX_DESCENTS
 
@@ -78,7 +79,7 @@ def build_account(attempt: Attempt) -> Account:
         left_out=tuple(omission for omission in omissions if omission.count),
         exercised=tuple(checked) if attempt.furthest else (),
         assumptions=tuple(_list_assumptions(attempt, goal)),
-        untested=tuple(_list_doubts(attempt)),
+        untested=tuple(_list_doubts(attempt, goal)),
         warnings=tuple(_list_warnings(attempt, goal)) if goal else (),
         allow_vacuous=request.allow_vacuous,
         strict=request.strict,
@@ -91,13 +92,28 @@ def describe_hidden(attempt: Attempt) -> str:
     return f"at most {limit} between two events ({', '.join(attempt.request.hidden or ())})"
 
 
-def _list_doubts(attempt: Attempt) -> Iterator[Doubt]:
+def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
     if not attempt.interpreter.taken:
         remedy = "check that the mapping returns readings with an action or a received message"
         yield Doubt("the log shows no step of the model", remedy)
     if attempt.reader.unit_conflict:
         remedy = f"convert them, or ignore them with {format_option('order_by', 'none')}"
         yield Doubt(attempt.reader.unit_conflict, remedy)
+    has_guessed = goal and any(kind is Liberty.GUESSED_ARGUMENTS for kind, _ in goal.state.liberties)
+    if has_guessed and (name := _find_log_of_unnamed_node(attempt)):
+        problem = f"{name} is named after a node, but no record names one, and arguments were guessed"
+        yield Doubt(problem, 'add the field "node" to the records')
+
+
+def _find_log_of_unnamed_node(attempt: Attempt) -> str:
+    """Return one of several logs whose name alone shows which node of a class takes its steps."""
+    nodes = attempt.interpreter.variables.nodes
+    classes: list[type] = [type(node) for node in nodes.values()]
+    for log in attempt.logs if len(attempt.logs) > 1 and not attempt.reader.files_by_actor else ():
+        node = nodes.get(PurePath(log.name).name.partition(".")[0])
+        if classes.count(type(node)) > 1:
+            return log.name
+    return ""
 
 
 def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:

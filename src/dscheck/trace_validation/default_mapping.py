@@ -8,8 +8,10 @@ from dataclasses import fields
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import TableVariable, variables_of
-from dscheck.trace_validation.line_records import LineRecord
+from dscheck.trace_validation.line_records import LineRecord, Prefix
 from dscheck.trace_validation.matching import abridge, describe
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.steps import describe_unknown_step, get_step_name
@@ -55,6 +57,12 @@ def _remove_path(fields: dict[str, Any], path: str) -> None:
             fields[outer] = rest
 
 
+def _list_properties(cls: type) -> list[str]:
+    """Return the Python properties that a model's author has written."""
+    names = set(dir(cls)).difference(dir(Model), dir(Node))
+    return [name for name in names if isinstance(getattr(cls, name, None), property)]
+
+
 class DefaultMapping:
     """Reads the records of one log."""
 
@@ -67,6 +75,7 @@ class DefaultMapping:
         self._variables = {name: one for cls in owners for name, one in variables_of(cls).items()}
         of_nodes = {name for node in self._nodes.values() for name in variables_of(type(node))}
         self._shared_names = of_nodes.intersection(variables_of(type(self._model)))
+        self._properties = {name for cls in owners for name in _list_properties(cls)}
         layout = self._model.layout
         self._names = {
             *self._variables,
@@ -105,12 +114,14 @@ class DefaultMapping:
         if "before" in parts:
             parts["before"] = self._qualify_shared_names(dict(self._flatten(parts["before"])))
         if rest or "after" in parts:
-            facts = _merge([*self._flatten(rest), *self._flatten(parts.get("after", {}))])
+            facts = _merge([*self._flatten(rest, is_state=False), *self._flatten(parts.get("after", {}))])
             parts["after"] = self._qualify_shared_names(facts)
         is_open = node is None and len(parts.get("args", ())) < len(parameters) and action == name
         self._note_ignored(parameters, is_open=is_open, has_step=bool(action or parts.get("receives")))
         if action is None and not any(parts.get(part) for part in ("receives", "sends", "before", "after")):
             raise LogError(f'the record has no field "action", and no variable of {self._model}. {_ADVICE}')
+        if type(record) is LineRecord:
+            self.ignored.setdefault("prefix", Prefix(record.extras.get("prefix", "")))
         return Reading(action, node=node, **parts)
 
     def _merge_arguments(
@@ -202,12 +213,17 @@ class DefaultMapping:
             )
         return {name: rest.pop(name) for name in sorted(names & rest.keys())}
 
-    def _flatten(self, facts: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-        """Yield the facts by path, also from `{"s1": {"term": 2}}` and `{"term": {"s1": 2}}`."""
+    def _flatten(
+        self, facts: Mapping[str, Any], prefix: str = "", *, is_state: bool = True
+    ) -> Iterator[tuple[str, Any]]:
+        """Yield the facts by path, also from `{"s1": {"term": 2}}` and `{"term": {"s1": 2}}`.
+
+        Python properties count only in a state, and not among the other fields of a record.
+        """
         for name, value in facts.items():
             if isinstance(value, dict) and name in self._nodes and not prefix:
                 yield from self._flatten(value, f"{name}.")
-            elif not self._is_variable(name):
+            elif not (self._is_variable(name) or (is_state and name in self._properties)):
                 self.ignored[str(name)] = value
             elif not prefix and self._is_by_node(name, value):
                 yield from ((f"{node}.{name}", part) for node, part in value.items())
@@ -227,8 +243,8 @@ class DefaultMapping:
     def _is_by_node(self, name: str, value: Any) -> bool:
         if not (isinstance(value, dict) and value and value.keys() <= self._nodes.keys()):
             return False
-        if name not in self._variables or hasattr(type(self._model), name):
+        if not (name in self._variables or name in self._properties) or hasattr(type(self._model), name):
             return False
-        return not isinstance(self._variables[name], TableVariable) or all(
+        return not isinstance(self._variables.get(name), TableVariable) or all(
             type(v) is dict for v in value.values()
         )

@@ -30,6 +30,12 @@ class LineRecord(dict[str, Any]):
         return super().get(name, self.extras.get(name, default))
 
 
+class Prefix(str):
+    """The text before a line's JSON. It may contain values, but is none itself."""
+
+    __slots__ = ()
+
+
 class _ObservedRecord(dict[str, Any]):
     """A record that notes whether one of its fields is asked for."""
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from dscheck.trace_validation.events import Event, EventReader, locate_error
 from dscheck.trace_validation.matching import describe
 from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.time_stamps import find_ambiguous_day, find_period, get_first, may_wrap_around
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.logs import Log
@@ -59,6 +60,7 @@ def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> 
     if has_clocks:
         chains = _split_into_chains(chain.from_iterable(loaded))
     else:
+        _check_dates(loaded, request.time_field)
         chains = [one for events in loaded for one in _sort_by_time(events)]
     if until is not None:
         last = next((event for event in reversed(loaded[0]) if event.where.line <= until), None)
@@ -77,6 +79,24 @@ def _check_clocks(events: Iterable[Event], log: Log, has_clocks: bool) -> Iterat
             problem = f'{describe(clock)} is not a vector clock; write counts by node, such as {{"s1": 2}}'
             raise locate_error(LogError(problem), log.name, event.where)
         yield event
+
+
+def _check_dates(logs: Sequence[Sequence[Event]], field: str) -> None:
+    """Refuse time stamps whose order depends on a date or a year that they lack."""
+    examples = [get_first(events[0].record, field) for events in logs if events]
+    periods = {find_period(example): example for example in examples}
+    if not (period := min(filter(None, periods), default=None)):
+        return
+    if len(periods) > 1:
+        reason = "other logs have more of it"
+    elif len({find_ambiguous_day(get_first(event.record, field)) for event in chain(*logs)}) > 1:
+        reason = "the days differ, in a form that is ambiguous"
+    elif may_wrap_around([list(map(get_time, events)) for events in logs], period):
+        reason = "the times seem to pass midnight"
+    else:
+        return
+    problem = f"{field} has no full date in {describe(periods[period])}, and {reason}"
+    raise LogError(f"{problem}; write dates such as 2026-11-24T01:35:00Z")
 
 
 def get_time(event: Event) -> Time:

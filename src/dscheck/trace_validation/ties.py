@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from itertools import pairwise, takewhile
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
@@ -20,6 +20,7 @@ from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.values import key
 from dscheck.checker.notation.variables import variables_of
 from dscheck.trace_validation.liberties import list_guessed_parameters
+from dscheck.trace_validation.line_records import Prefix
 from dscheck.trace_validation.matching import matches
 from dscheck.trace_validation.readings import LogError, Reading
 from dscheck.trace_validation.steps import get_actor, list_arguments
@@ -40,6 +41,19 @@ _MIN_UNUSUAL: Final = 3
 _MIN_EARLY_CHANGES: Final = 5
 """After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
 _NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
+_INTEGER: Final = re.compile(r"-?[0-9]{1,18}")
+_WORD: Final = re.compile(r"[\w-]++")
+_PAIR: Final = re.compile(r'\b(\w++)="?([\w.-]++)')
+_MAX_DEPTH: Final = 4
+
+
+class _Part(NamedTuple):
+    """A variable, choice or message field after one step."""
+
+    name: str
+    value: Any
+    owner: str = ""
+    has_changed: bool = False
 
 
 @dataclass(slots=True)
@@ -54,6 +68,8 @@ class _Sighting:
     """The arguments that the record leaves open, and that can have the value."""
     parts: dict[str, bool] = field(default_factory=dict)
     """For each variable, choice and message field that the record does not show: whether it has the value."""
+    examples: dict[str, _Part] = field(default_factory=dict)
+    """Those parts in the first possible state."""
 
 
 class Ties:
@@ -64,6 +80,7 @@ class Ties:
         self._sampled: Counter[tuple[Any, int]] = Counter()
         self._sightings: defaultdict[str, dict[Location, _Sighting]] = defaultdict(dict)
         self._domains: dict[tuple[str, str], list[Any]] = {}
+        self._parts_by_place: dict[Location, set[str]] = {}
 
     def observe(self, event: Event, successors: Sequence[State]) -> None:
         """Compare the ignored fields of an event with the states that it leads to."""
@@ -76,14 +93,17 @@ class Ties:
         parts = [part for state in successors[:_MAX_STATES] for part in self._iter_parts(event, state)]
         given = reading.args.values() if isinstance(reading.args, Mapping) else reading.args
         known = [reading.node, *given]
-        for name, value in _iter_values(event.ignored):
+        self._parts_by_place[event.where] = {part.name for part in parts}
+        nodes = {one.name for domain in domains.values() for one in domain if isinstance(one, Node)}
+        for name, value in _iter_values(event.ignored, nodes.difference(map(str, known))):
             if name not in self._sightings and len(self._sightings) >= _MAX_FIELDS:
                 continue
             arguments = {one for one, domain in domains.items() if _is_in_domain(value, domain)}
             sighting = _Sighting(value, reading.action or "", value in known, arguments)
             sighting = self._sightings[name].setdefault(event.where, sighting)
-            for part, actual in parts:
-                sighting.parts[part] = sighting.parts.get(part) or _agrees(actual, value)
+            for part in parts:
+                sighting.parts[part.name] = sighting.parts.get(part.name) or _agrees(part.value, value)
+                sighting.examples.setdefault(part.name, part)
 
     def find(self) -> dict[str, str]:
         """Return the ignored fields that are tied to the model, each with the reason."""
@@ -94,9 +114,25 @@ class Ties:
                 continue
             if argument := _find_argument(sightings):
                 tied[name] = f"its values fit the argument {argument}, which was guessed"
-            elif part := _find_part(sightings):
+            elif part := _find_part(sightings) or self._find_accompanied_variable(by_place):
                 tied[name] = f"its values follow {part}, which was not compared with it"
         return tied
+
+    def _find_accompanied_variable(self, by_place: Mapping[Location, _Sighting]) -> str:
+        """Return a variable of nodes that a field stands for, although the field hardly changes.
+
+        The field is in just the records of those nodes, has each new value, and mostly agrees but not always.
+        """
+        others = [parts for where, parts in self._parts_by_place.items() if where not in by_place]
+        sightings = list(by_place.values())
+        for part in sightings[0].parts if others else ():
+            if any(part in parts for parts in others) or not all(part in one.parts for one in sightings):
+                continue
+            agreement = sum(one.parts[part] for one in sightings) / len(sightings)
+            at_changes = [one.parts[part] for one in sightings if one.examples[part].has_changed]
+            if _MIN_AGREEMENT <= agreement < 1 and len(at_changes) > 1 and all(at_changes):
+                return part
+        return ""
 
     def _iter_open_arguments(self, reading: Reading) -> Iterator[tuple[str, list[Any]]]:
         """Yield each argument of an action that a reading leaves to be guessed, with its possible values."""
@@ -111,34 +147,47 @@ class Ties:
                 self._domains[name, parameter] = list(values.values())
             yield f"{parameter} of {name}", self._domains[name, parameter]
 
-    def _iter_parts(self, event: Event, state: State) -> Iterator[tuple[str, Any]]:
-        """Yield the name and value of each part of a step and its state that the record does not show."""
+    def _iter_parts(self, event: Event, state: State) -> Iterator[_Part]:
+        """Yield each part of a step and its state that the record does not show."""
         reading, variables = event.readings[0], self._interpreter.variables
         move = state.path.move if state.path and state.path.move.where == event.where else None
         node = None if reading.node is None else variables.get_node(reading.node)
         if move and (step := move.step):
             node = node or get_actor(step)
             if not reading.choices:
-                yield from ((f"a choice of {step.name}", value) for value in move.chosen)
+                yield from (_Part(f"a choice of {step.name}", value) for value in move.chosen)
             if step.args and isinstance(message := step.args[-1], Message):
                 shown = reading.receives if isinstance(reading.receives, Mapping) else {}
                 for name in (one.name for one in fields(message) if one.name not in (*shown, "dst")):
-                    yield f"the field {name} of a message", getattr(message, name)
+                    yield _Part(f"the field {name} of a message", getattr(message, name))
         facts = {path.rpartition(".")[2] for path in reading.after or ()}
+        before = {**state.delta, **move.old} if move else state.delta
         for owner in filter(None, (node, self._interpreter.context.model)):
             for name, variable in variables_of(type(owner)).items():
                 if name not in facts and not isinstance(variable, FaultBudget):
-                    yield f"the variable {name}", variables.peek(owner, name, state.delta)
+                    old, new = (variables.peek(owner, name, cells) for cells in (before, state.delta))
+                    yield _Part(f"the variable {name}", new, str(owner), has_changed=old != new)
 
 
-def _iter_values(ignored: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
-    """Yield the fields, and the items of those that are objects or short lists."""
-    for name, value in ignored.items():
-        yield name, value
-        if isinstance(value, dict):
-            yield from ((f"{name}.{inner}", part) for inner, part in value.items())
-        elif isinstance(value, list) and len(value) <= _MIN_RECORDS:
-            yield from ((f"{name}.{index}", part) for index, part in enumerate(value))
+def _iter_values(ignored: Mapping[str, Any], nodes: set[str]) -> Iterator[tuple[str, Any]]:
+    """Yield the fields and the values inside them, the outer ones first."""
+    level = list(ignored.items())
+    for _ in range(_MAX_DEPTH):
+        yield from ((name, value) for name, value in level if type(value) is not Prefix)
+        level = [(f"{name}.{inner}", part) for name, value in level for inner, part in _split(value, nodes)]
+
+
+def _split(value: Any, nodes: set[str]) -> Iterator[tuple[Any, Any]]:
+    """Yield the items of an object or a short list; of a text, its `name=value` pairs and one of `nodes`."""
+    if isinstance(value, dict):
+        yield from value.items()
+    elif isinstance(value, list) and len(value) <= _MIN_RECORDS:
+        yield from enumerate(value)
+    elif type(value) is Prefix or (isinstance(value, str) and value not in nodes):
+        for name, text in _PAIR.findall(value):
+            yield name, int(text) if _INTEGER.fullmatch(text) else text
+        if node := next((word for word in _WORD.findall(value) if word in nodes), None):
+            yield "node", node
 
 
 def _agrees(actual: Any, logged: Any) -> bool:
@@ -193,7 +242,29 @@ def _find_part(sightings: Sequence[_Sighting]) -> str:
         early = list(takewhile(lambda sighting: sighting.parts[part], relevant))  # noqa: B023 - used at once
         if _mostly_agrees(relevant, part) or _count_changes(early) >= _MIN_EARLY_CHANGES:
             return part
+        if early and _changes_equally(relevant, part):
+            return part
     return ""
+
+
+def _changes_equally(sightings: Sequence[_Sighting], part: str) -> bool:
+    """Return whether two numbers mostly change by the same amounts, as they do after a lost update."""
+    by_owner: defaultdict[str, list[tuple[int, int]]] = defaultdict(list)
+    for one in sightings:
+        example = one.examples[part]
+        if (
+            type(example.value) is int
+            and type(one.value) in (int, str)
+            and _INTEGER.fullmatch(str(one.value))
+        ):
+            by_owner[example.owner].append((int(one.value), example.value))
+    are_equal = [
+        logged - old_logged == actual - old_actual
+        for pairs in by_owner.values()
+        for (old_logged, old_actual), (logged, actual) in pairwise(pairs)
+        if (logged, actual) != (old_logged, old_actual)
+    ]
+    return sum(are_equal) >= max(_MIN_RECORDS, _MIN_AGREEMENT * len(are_equal))
 
 
 def _mostly_agrees(sightings: Sequence[_Sighting], part: str) -> bool:

@@ -23,9 +23,25 @@ _SEQUENCE_WORDS: Final = frozenset({"seq", "seqno", "sequence", "lamport", "cloc
 _OTHER_TIMES: Final = re.compile(r"expir|deadline|until|timeout|elapsed|duration|latency|ttl", re.IGNORECASE)
 """Names of times at which the event did not happen, and of durations."""
 _WORD: Final = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
-_DATE: Final = re.compile(
-    r"(?:(\d{4})[-/](\d\d)[-/](\d\d)[T ])?(\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[-+]\d\d:?\d\d)?)"
+_MONTHS: Final = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+_MONTH_NAME: Final = f"(?P<month>{'|'.join(_MONTHS)})"
+_DAYS: Final = (
+    re.compile(r"(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ]$"),
+    re.compile(rf"(?P<day>\d\d?)[-/ ]{_MONTH_NAME}[-/ ](?P<year>\d{{4}})[: ]$"),  # HTTP, Apache, Redis
+    re.compile(rf"{_MONTH_NAME} +(?P<day>\d\d?)(?:,? (?P<year>\d{{4}}))? $"),  # syslog, Java
+    re.compile(r"\b[IWEF](?P<year>\d{4})?(?P<month>\d\d)(?P<day>\d\d) $"),  # glog
 )
+"""The forms of the text before a time of day."""
+_TIME_OF_DAY: Final = re.compile(
+    r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d(?:[.,]\d{1,9})?)(?: (?P<half>[AP]M)\b)?"
+    r"(?: ?(?P<zone>[-+][01]\d:?[0-5]\d)\b)?"
+)
+_LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
+"""An uptime in brackets, or a Unix time."""
+_AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
+_LEAP_YEAR: Final = 1972
+"""The year of a date that has none."""
+_DAY_NS: Final = 86_400 * 10**9
 _DATE_PREFIX: Final = 48
 """A date in a text must begin and end within this many characters."""
 _MIN_UNIX_TIME: Final = 10**9
@@ -52,7 +68,7 @@ def get_first(record: Any, paths: str) -> Any:
 def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
     """Yield the paths of a record's fields that are no objects themselves."""
     for name, value in record.items() if isinstance(record, Mapping) and depth else ():
-        if isinstance(value, Mapping):
+        if isinstance(value, Mapping) and not _is_protobuf_time(value):
             yield from (f"{name}.{path}" for path in iter_paths(value, depth - 1))
         else:
             yield str(name)
@@ -66,12 +82,60 @@ def read_time(value: Any) -> Time | None:
         return value if value == value else None
     with suppress(ValueError, ArithmeticError):
         return parse_time(value, None)
-    if isinstance(value, str) and (match := _DATE.search(value, 0, _DATE_PREFIX)):
-        year, month, day, clock = match.groups()
-        date = f"{year}-{month}-{day}" if year else "1970-01-01"
-        with suppress(ValueError):
-            return parse_time(f"{date}T{clock.replace(',', '.')}", None)
+    with suppress(ValueError, TypeError, ArithmeticError):
+        if isinstance(value, str):
+            return _read_time_in_text(value)
+        if _is_protobuf_time(value):
+            return Decimal(value["seconds"]) + Decimal(value.get("nanos", 0)) / 10**9
     return None
+
+
+def _is_protobuf_time(value: Any) -> bool:
+    if not isinstance(value, Mapping) or value.keys() - {"nanos"} != {"seconds"}:
+        return False
+    return all(str(part).isdecimal() for part in value.values())
+
+
+def _find_date(text: str) -> dict[str, Any]:
+    """Return the parts of the first time of day in a text, and those of the date before it."""
+    if not (time := _TIME_OF_DAY.search(text, 0, _DATE_PREFIX)):
+        return {}
+    day = next(filter(None, (form.search(text, 0, time.start()) for form in _DAYS)), None)
+    return time.groupdict() | (day.groupdict() if day else {})
+
+
+def _read_time_in_text(text: str) -> Time | None:
+    if not (parts := _find_date(text)):
+        match = _LEADING_SECONDS.match(text)
+        return Decimal(match[1] or match[2]) if match else None
+    month, hour = parts.get("month", 1), int(parts["hour"])
+    month = _MONTHS.index(month) + 1 if month in _MONTHS else int(month)
+    if parts["half"]:
+        hour = hour % 12 + (12 if parts["half"] == "PM" else 0)
+    day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
+    return parse_time(f"{day}T{hour:02}{parts['rest'].replace(',', '.')}{parts['zone'] or ''}", None)
+
+
+def find_period(value: Any) -> int | None:
+    """Return the nanoseconds after which a time stamp without a date or a year repeats; else None."""
+    parts = _find_date(value) if isinstance(value, str) else {}
+    if not parts or parts.get("year"):
+        return None
+    return 366 * _DAY_NS if "day" in parts else _DAY_NS
+
+
+def find_ambiguous_day(value: Any) -> str:
+    """Return a date such as 01/02/25 before a time of day, if there is one."""
+    match = _AMBIGUOUS_DAY.search(str(value), 0, _DATE_PREFIX)
+    return match[1] if match else ""
+
+
+def may_wrap_around(times_by_log: Sequence[Sequence[Time]], period: int) -> bool:
+    """Return whether times that repeat go back, or have a gap, by more than half of their period."""
+    in_order = sorted(map(int, chain.from_iterable(times_by_log)))
+    gaps = (later - earlier for earlier, later in pairwise(in_order))
+    descents = (earlier - later for times in times_by_log for earlier, later in pairwise(map(int, times)))
+    return 2 * max(chain(gaps, descents), default=0) > period
 
 
 def have_different_units(first: Time, second: Time) -> bool:
@@ -89,6 +153,8 @@ def _list_words(path: str) -> set[str]:
 def is_time_stamp(path: str, value: Any) -> bool:
     """Return whether a field looks like a time stamp, by its name or because it is a date or a Unix time."""
     time = None if _OTHER_TIMES.search(path) else read_time(value)
+    if time is not None and isinstance(value, str) and _LEADING_SECONDS.match(value):
+        return True
     return time is not None and (time >= _MIN_UNIX_TIME or not _TIME_WORDS.isdisjoint(_list_words(path)))
 
 
@@ -151,7 +217,7 @@ class Descents:
     def note(self, record: Any, line: int) -> None:
         if type(value := get_path(record, self.field)) is not type(self.last):
             return
-        if value < self.last:  # texts are parsed only then
+        if isinstance(value, Mapping) or value < self.last:  # texts are parsed only then
             time, earlier = read_time(value), read_time(self.last)
             if time is not None and earlier is not None and time < earlier:
                 self.count, self.first_line = self.count + 1, self.first_line or line
