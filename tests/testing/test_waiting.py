@@ -10,6 +10,7 @@ import time
 import typing
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
+from contextlib import nullcontext
 
 import pytest
 
@@ -329,3 +330,59 @@ def test_function_that_returns_a_bare_awaitable_is_generated():
             return await first() + await second()
 
     assert "always raised" not in assert_passes(Runner, calls=1)
+
+
+class Rendezvous:
+    """One caller alone blocks forever, but two do only if an arrival is lost."""
+
+    def __init__(self, lock):
+        self._lock, self._arrivals, self._met = lock, 0, threading.Event()
+
+    def arrive(self):
+        with self._lock:
+            self._arrivals += 1
+        if self._arrivals >= 2:
+            self._met.set()
+        return self._met.wait()
+
+
+class TaskRendezvous:
+    def __init__(self, lock):
+        self._lock, self._arrivals, self._met = lock, 0, asyncio.Event()
+
+    async def arrive(self):
+        async with self._lock:
+            earlier = self._arrivals
+            await asyncio.sleep(0)
+            self._arrivals = earlier + 1
+        if earlier:
+            self._met.set()
+        return await self._met.wait()
+
+
+@pytest.mark.parametrize(("cls", "module"), [(Rendezvous, threading), (TaskRendezvous, asyncio)])
+def test_calls_that_should_release_each_other_must_not_all_block(cls, module):
+    report = assert_fails(lambda: cls(nullcontext()), clients=2, calls=1)
+    assert report.count("arrive() blocks forever") == 2
+    assert "one of them ends" in report
+    assert_passes(lambda: cls(module.Lock()), schedules=100)
+
+
+class Relay:
+    """Both methods wait for the next `take_over`, so they block together in only one order."""
+
+    def __init__(self):
+        self._changed = threading.Condition()
+
+    def watch(self):
+        with self._changed:
+            return self._changed.wait()
+
+    def take_over(self):
+        with self._changed:
+            self._changed.notify_all()
+            return self._changed.wait()
+
+
+def test_calls_may_block_together_in_any_order():
+    assert_passes(Relay, first=[[("watch",)], [("take_over",)]], schedules=100)

@@ -46,13 +46,21 @@ class OrderSearch:
     """A backtracking search for a valid sequential order. `order` is the result, or None if there is none.
 
     A cancelled call may or may not have taken effect. A call that blocked forever must also block when it is
-    replayed after all the others.
+    replayed after all the others. If several did, `block_together` is called with the order and with them.
     """
 
-    def __init__(self, operations: Sequence[CallRecord], level: Criterion, replay: Replay) -> None:
+    def __init__(
+        self,
+        operations: Sequence[CallRecord],
+        level: Criterion,
+        replay: Replay,
+        block_together: Callable[[Order, Order], bool] = lambda _order, _blocked: True,
+    ) -> None:
+        self.has_missed_rendezvous = False
+        """Whether an order was rejected only because the blocked calls would release one another."""
         self.dead_ends: list[Sequence[CallRecord]] = []
         """The rejected sequential replays, each up to its first differing result."""
-        self._level, self._replay = level, replay
+        self._level, self._replay, self._block_together = level, replay, block_together
         self._times = sorted({time for call in operations for time in (call.start_time, call.end_time)})
         """The virtual times to try, because a call may have read the clock at any time while it ran."""
         self._blocked = [call for call in operations if call.completed is None]
@@ -64,7 +72,9 @@ class OrderSearch:
         if all(call.was_cancelled for call in remaining) and all(
             self._check_blocks(order, call) for call in self._blocked
         ):
-            return order
+            if len(self._blocked) < 2 or self._block_together(order, self._blocked):
+                return order
+            self.has_missed_rendezvous = True
         for call in remaining:
             others = [other for other in remaining if other is not call]
             if any(self._level.must_precede(other, call) for other in others):

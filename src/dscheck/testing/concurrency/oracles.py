@@ -168,7 +168,7 @@ class SequentialOracle:
         return lines
 
     def _check_results(self, operations: Sequence[CallRecord]) -> Violation | None:
-        search = OrderSearch(operations, self._level, self._replay)
+        search = OrderSearch(operations, self._level, self._replay, self._waiting.block_together)
         if search.order is not None:
             return None
         relaxed, statistics = relax_wait_statistics(operations)
@@ -178,12 +178,15 @@ class SequentialOracle:
             relaxed = [excuse_if_cancelled(call, cancellers) for call in relaxed]
             assumptions |= {f"{call.call[0]} is meant to cancel other calls" for call in cancellers}
         if assumptions:
-            search = OrderSearch(relaxed, self._level, self._replay)
+            search = OrderSearch(relaxed, self._level, self._replay, self._waiting.block_together)
         if search.order is not None or self._has_other_reference(relaxed):
             self._subject.assumptions |= assumptions
             return None
         for dead_end in search.dead_ends:
             require_deterministic(dead_end, self._subject.run_sequentially(self._program, dead_end))
+        if search.has_missed_rendezvous:
+            text = "If each of the blocked calls begins only when the previous one waits, one of them ends."
+            return self._build_violation(operations, [text])
         return self._build_violation(operations, format_sequential_results(search.dead_ends))
 
     def _has_other_reference(self, operations: Sequence[CallRecord]) -> bool:

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import permutations
 from math import inf
 from typing import Final
 
@@ -51,6 +52,22 @@ class WaitingSearch:
         """Return whether a reference run gives these results. Raises SearchLimitError if that is unknown."""
         self._operations, self._remaining_replays = operations, _MAX_REPLAYS
         return self._search((), Progress({}, frozenset()))
+
+    def block_together(self, order: Sequence[CallRecord], blocked: Sequence[CallRecord]) -> bool:
+        """Return whether calls that each block after `order` may also all block, unlike at a barrier."""
+        if self._subject.own_work.total() or any(call.was_cancelled for call in order):
+            return True  # one replay does not show all that may happen
+        before = [Step(call, Move.EXPIRE) for call in order]
+        for calls in permutations(blocked):
+            self._remaining_replays = _MAX_REPLAYS
+            steps = (*before, *(Step(call, Move.RUN) for call in calls))
+            replayed = self._replay(steps)
+            if len(replayed) < len(steps):
+                return True
+            resumed = (Step(call, Move.RUN) for call in calls if identify(call) in replayed[-1].woken)
+            if self._replay((*steps, *resumed))[-1].ended.keys().isdisjoint(map(identify, calls)):
+                return True
+        return False
 
     def _search(self, steps: Steps, progress: Progress) -> bool:
         if self._is_complete(steps, progress) and self._is_justified(steps, progress):
