@@ -315,7 +315,7 @@ def test_budget_ends_the_search():
 
 def test_account_says_if_a_clock_ended_the_search(monkeypatch):
     monkeypatch.setattr(budget, "process_time", count().__next__)
-    assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=20)
+    assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=30)
 
 
 def test_keywords_in_an_example():

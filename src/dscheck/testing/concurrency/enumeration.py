@@ -4,13 +4,20 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Mapping, Sequence
+from enum import Enum, auto
 from itertools import groupby, product
 from operator import itemgetter
 from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.footprints import Footprint, Rank, overlaps, rank_preemptions
+from dscheck.testing.concurrency.footprints import (
+    Footprint,
+    Rank,
+    find_partial_updates,
+    overlaps,
+    rank_preemptions,
+)
 from dscheck.testing.concurrency.operations import (
     CallRecord,
     MethodCall,
@@ -45,6 +52,14 @@ class _Case(NamedTuple):
     second: int
 
 
+class _Sequel(Enum):
+    """The further call that the second client makes before the first goes on."""
+
+    READ = auto()
+    """One that may return the old half of a partial update."""
+    ANY = auto()
+
+
 class _Task(NamedTuple):
     """The preemptions of a case, up to a rank."""
 
@@ -52,8 +67,7 @@ class _Task(NamedTuple):
     rank: Rank
     is_required: bool = False
     """Whether the pair of methods counts as covered only after this."""
-    is_triple: bool = False
-    """Whether the second client makes another call before the first goes on."""
+    sequel: _Sequel | None = None
 
 
 class _Run(NamedTuple):
@@ -100,7 +114,7 @@ class PairSearch:
         work.add_cases(len(cases))
         tasks, name_count = self._plan(cases), self._subject.scope.name_count
         is_failing = False
-        for case, rank, _, is_triple in tasks:
+        for case, rank, _, sequel in tasks:
             if self.failures and not is_failing:
                 budget, is_failing = Budget(work, budget.remaining * _FAILURE_SHARE), True
             is_current = name_count == self._subject.scope.name_count
@@ -110,10 +124,10 @@ class PairSearch:
                 self._checked[case] = Rank.LOCKED
             elif not budget.is_spent and self._name_pair(case) not in self.failures:
                 try:
-                    if not is_triple:
+                    if sequel is None:
                         self._check_case(case, rank, budget)
                     elif not self.failures:  # they would mostly repeat the failure with one more call
-                        self._check_triples(case, budget)
+                        self._check_triples(case, sequel, budget)
                 except ProgramFailed as failure:
                     self.failures[self._name_pair(case)] = self._shrink(case, failure)
         return self._measure(tasks, len(cases), len(probes), state_count)
@@ -158,12 +172,15 @@ class PairSearch:
             for rank in ranks:
                 is_required = counts[kind] == 1 and rank is ranks[0]
                 rounds[counts[kind] * _DELAYS[rank]].append(_Task(case, rank, is_required))
-            if ranks[0] is Rank.CONFLICTING and len(case.prefix) < _MAX_PREFIX and self._max_calls > 1:
-                rounds[counts[kind] * _TRIPLE_DELAY].append(_Task(case, Rank.CONFLICTING, is_triple=True))
+            if ranks[0] is Rank.CONFLICTING and self._max_calls > 1:
+                if overlaps(first.footprint.end.changed, self._prober.list_reads(case.second)):
+                    rounds[counts[kind]].append(_Task(case, ranks[0], sequel=_Sequel.READ))
+                if len(case.prefix) < _MAX_PREFIX:
+                    rounds[counts[kind] * _TRIPLE_DELAY].append(_Task(case, ranks[0], sequel=_Sequel.ANY))
 
         def classify_roughly(task: _Task) -> Hashable:
             first, second = cases[task.case]
-            return first.behaviour, second.footprint.end.changed
+            return first.behaviour, second.footprint.end.changed, task.sequel
 
         return [task for _, tasks in sorted(rounds.items()) for task in interleave(tasks, classify_roughly)]
 
@@ -263,18 +280,37 @@ class PairSearch:
             if not unexpected or overlaps(unexpected, self._prober.used_names[number]):
                 self._check_extended(case, client, call, [preemption])
 
-    def _check_triples(self, case: _Case, budget: Budget) -> None:
+    def _check_triples(self, case: _Case, sequel: _Sequel, budget: Budget) -> None:
         """Run the conflicting preemptions with each further call of client 2 that depends on the first."""
         first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
-        points = {point for point, rank in enumerate(self._rank(first, second)) if rank <= Rank.SIMILAR}
-        preemptions = [
-            one for point, one in _number_preemptions(self._run_sequentially(case)) if point in points
-        ]
+        conflicting = {point for point, rank in enumerate(self._rank(first, second)) if rank <= Rank.SIMILAR}
         end, prober = first.footprint.end, self._prober
         for number, call in enumerate(self._calls):
-            writes = overlaps(prober.changed_names[number], end.used)
-            if (writes or overlaps(end.changed, prober.used_names[number])) and not budget.is_spent:
-                self._check_extended(case, 1, call, preemptions)
+            if sequel is _Sequel.READ:
+                reads = prober.list_reads(case.second), prober.list_reads(number)
+                points = conflicting & find_partial_updates(first.footprint, *reads)
+            else:
+                writes = overlaps(prober.changed_names[number], end.used)
+                points = conflicting if writes or overlaps(end.changed, prober.used_names[number]) else set()
+            if points and not budget.is_spent:
+                preemptions = _number_preemptions(self._run_sequentially(case))
+                try:
+                    self._check_extended(
+                        case, 1, call, [one for point, one in preemptions if point in points]
+                    )
+                except ProgramFailed:
+                    if self._fails_as_pair(case._replace(second=number)):
+                        return
+                    raise
+
+    def _fails_as_pair(self, case: _Case) -> bool:
+        """Check a case out of turn, and note its failure."""
+        try:
+            self._check_case(case, Rank.LOCKED, Budget(self._subject.work, 1.0))
+        except ProgramFailed as failure:
+            self.failures[self._name_pair(case)] = self._shrink(case, failure)
+            return True
+        return False
 
     def _check_extended(
         self, case: _Case, client: int, call: MethodCall, preemptions: Sequence[tuple[int, int]]

@@ -54,6 +54,8 @@ class Progress(NamedTuple):
     changed: frozenset[str]
     locks: frozenset[Lock]
     """The locks that it has acquired and not released, or the reverse."""
+    just_changed: frozenset[str]
+    """The parts that it has changed since the previous point."""
 
     @property
     def effects(self) -> frozenset[str]:
@@ -110,12 +112,24 @@ def rank_preemptions(first: Footprint, second: Footprint, *, second_waits: bool)
         if is_exact and (not conflicts or awaited in excluding):
             ranks.append(Rank.INDEPENDENT)
         elif excluding & second.acquired:
-            ranks.append(Rank.LOCKED)
+            reads_before_lock = entry and entry.choices > 1 and overlaps(point.changed, entry.used)
+            ranks.append(Rank.CONFLICTING if reads_before_lock else Rank.LOCKED)
         elif number < preamble and not overlaps(other.changed - {OWN}, point.used):
             ranks.append(Rank.UNLOCKED)  # any step counts as a use of OWN, even a call of another method
         else:
             ranks.append(Rank.CONFLICTING if conflicts else Rank.UNLOCKED)
     return _thin_out(ranks)
+
+
+def find_partial_updates(writer: Footprint, first_read: Set[str], second_read: Set[str]) -> set[int]:
+    """Return the points just after a change that one read can see, and before one that the other can."""
+    points: set[int] = set()
+    later = writer.end.just_changed
+    for number, point in reversed(list(enumerate(writer.points))):
+        if overlaps(point.just_changed, first_read) and overlaps(later, second_read):
+            points.add(number)
+        later |= point.just_changed
+    return points
 
 
 def _thin_out(ranks: Sequence[Rank]) -> list[Rank]:
@@ -160,6 +174,7 @@ class ProbeChoices(PairChoices):
         self._used_before_step = self._used
         self._written: set[str] = set()
         self._changed: set[str] = set()
+        self._just_changed: set[str] = set()
         self._has_begun = False
         self._state = start
         """The latest fingerprint."""
@@ -171,16 +186,21 @@ class ProbeChoices(PairChoices):
             if len(self._points) < _MAX_POINTS:
                 self._note_locks()
                 self._points.append(self._note_progress())
+                self._just_changed.clear()
         return super().choose(options, actors)
 
     def build_footprint(self, paths: dict[object, int], subject: Subject) -> Footprint:
         """Return the footprint after the run. `paths` numbers the paths, and is extended."""
         is_alone = self._is_alone and self.final is not None and not subject.own_work.total()
         self._used |= self._loaded
-        self._state = self.final or self._start
-        self._note_state()
+        noticed = self._build_progress(self._held)
+        self._note_state(self.final or self._start)
         end = self._build_progress(self._state.held)
         points = [point._replace(used=self._add_aliases(point.used)) for point in self._points]
+        if not self.is_complete:  # without a fingerprint at each point, any use may have been the change
+            unnoticed = end.changed - noticed.changed
+            points = [point._replace(changed=point.changed | (unnoticed & point.used)) for point in points]
+            end = end._replace(just_changed=noticed.just_changed | unnoticed)
         entry = self._entry and self._entry._replace(used=self._add_aliases(self._entry.used))
         # the locks of tasks are fair: a waiter gets in at the next `await`, or before the next acquisition
         has_unlocked_end = bool(points) and not points[-1].locks
@@ -229,21 +249,23 @@ class ProbeChoices(PairChoices):
     def _note_progress(self) -> Progress:
         """Look at the state. If nothing can be skipped anyway, once is enough to find the locks."""
         if self._state is self._start or (self.is_complete and self._is_alone):
-            self._state = self._take(self._instance, self._locks)
-            self._note_state()
+            self._note_state(self._take(self._instance, self._locks))
         return self._build_progress(self._locks.list_held())
 
-    def _note_state(self) -> None:
-        self.is_complete &= self._state.is_complete
-        self._aliases |= self._state.aliases
-        self._changed |= self._state.list_differences(self._start)
+    def _note_state(self, state: Fingerprint) -> None:
+        self.is_complete &= state.is_complete
+        self._aliases |= state.aliases
+        self._just_changed |= state.list_differences(self._state)
+        self._state = state
 
     def _build_progress(self, held: frozenset[Lock]) -> Progress:
         for written in self._written:  # an object may have been replaced by an equal one
             parts = self._state.parts.items()
-            self._changed.update(name for name, part in parts if written == name or written in part)
+            self._just_changed.update(name for name, part in parts if written == name or written in part)
         self._written.clear()
-        return Progress(self._used, frozenset(self._changed), held ^ self._start.held)
+        self._changed |= self._just_changed
+        locks = held ^ self._start.held
+        return Progress(self._used, frozenset(self._changed), locks, frozenset(self._just_changed))
 
     def _add_aliases(self, names: Iterable[str]) -> frozenset[str]:
         reached = set(names)

@@ -51,6 +51,8 @@ class Prober:
         self.used_names: defaultdict[int, set[str]] = defaultdict(set)
         """By the number of a call, the parts that it has used in any state."""
         self.changed_names: defaultdict[int, set[str]] = defaultdict(set)
+        self._reported_names: defaultdict[int, set[str]] = defaultdict(set)
+        """The visible parts that it has used when it returned something other than None."""
         self._subject, self._checker, self._calls = subject, checker, calls
         self._paths: dict[object, int] = {}
         self._behaviours: dict[Hashable, int] = {}
@@ -64,6 +66,10 @@ class Prober:
         fingerprint = take_fingerprint(instance, locks, self._subject.scope)
         self._subject.work.add_fingerprint(sum(map(len, fingerprint.parts.values())))
         return fingerprint
+
+    def list_reads(self, number: int) -> set[str]:
+        """Return the parts that a call may show in its result, and has never changed."""
+        return self._reported_names[number] - self.changed_names[number]
 
     def find_states(self, depth: int, budget: Budget) -> tuple[dict[Prefix, list[Probe]], int]:
         """Return the probes of all calls after a shortest prefix of each state, and the number of states.
@@ -83,9 +89,10 @@ class Prober:
         seen: set[Hashable] = {(initial.fingerprint.key, initial.time)}
         probed: dict[Prefix, list[Probe]] = {}
         level: list[Prefix] = [()]
+        lookalikes: list[Prefix] = []  # only hidden state can distinguish them, so they come last
         found = 1
         while level:
-            longer: dict[Prefix, Hashable] = {}
+            longer: list[Prefix] = []
             for prefix in level:
                 if prefix and budget.is_spent:
                     break
@@ -93,11 +100,12 @@ class Prober:
                 for number, probe in enumerate(probed[prefix] if len(prefix) < depth else ()):
                     state = self._apply(prefix, probe)
                     if state is not None and (state not in seen or not probe.is_complete):
-                        path = tuple(self._calls[one][0] for one in (*prefix, number))
-                        longer[*prefix, number] = None if state in seen else path
+                        (lookalikes if state in seen else longer).append((*prefix, number))
                         seen.add(state)
-            level = interleave(longer, longer.__getitem__)
-            found += len(level)
+                        found += 1
+            if not longer:
+                longer, lookalikes = lookalikes, []
+            level = interleave(longer, lambda prefix: tuple(self._calls[one][0] for one in prefix))
         return probed, found
 
     def probe(self, prefix: Prefix, number: int) -> Probe:
@@ -137,6 +145,8 @@ class Prober:
         )
         self.used_names[number] |= footprint.end.used if footprint.is_exact else {EVERYTHING}
         self.changed_names[number] |= footprint.end.effects
+        if last.result is not None:
+            self._reported_names[number] |= footprint.end.used
         if footprint.is_exact and EVERYTHING not in footprint.end.used and not takes_result(call):
             names = tuple(sorted(footprint.end.used | footprint.end.changed))
             self._by_parts[number].setdefault(names, {})[state.project(names)] = probe

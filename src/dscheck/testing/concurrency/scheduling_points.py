@@ -28,6 +28,9 @@ _LOCAL_OPCODES: Final = frozenset(
 """Instructions that access only their own frame."""
 _LOCAL_OPCODE_PREFIXES: Final = ("LOAD_FAST", "STORE_FAST", "JUMP_", "POP_JUMP_")
 _READS: Final = {"LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF", "LOAD_SUPER_ATTR"}
+_GLOBAL_READS: Final = {"LOAD_GLOBAL", "LOAD_NAME"}
+OPAQUE_BUILTINS: Final = frozenset({"open", "eval", "exec", "globals", "__import__"})
+"""These reach state that no variable of their caller holds."""
 _WRITES: Final = {"STORE_ATTR", "STORE_GLOBAL", "STORE_NAME", "STORE_DEREF", "DELETE_ATTR", "DELETE_GLOBAL"}
 _REFLECTIVE_NAMES: Final = {"setattr", "delattr", "vars", "globals", "__dict__", "__setattr__"}
 """Code that uses these can write attributes and globals without a visible store instruction."""
@@ -62,7 +65,7 @@ class SchedulingPoints:
         """All instructions that read or write an attribute or a non-local variable, with its name."""
         self.truth_tests: set[int] = set()
         """Instructions that may look whether a container is empty."""
-        self.imports = False
+        self.hides_state = False
         follows_read = False
         for instruction in dis.get_instructions(code):
             name, offset = instruction.opname, instruction.offset
@@ -75,7 +78,9 @@ class SchedulingPoints:
                 self.reads[offset] = str(instruction.argval)
             elif name not in _LOCAL_OPCODES and not name.startswith(_LOCAL_OPCODE_PREFIXES):
                 self.unconditional.add(offset)
-            self.imports |= name == "IMPORT_NAME"
+            self.hides_state |= name == "IMPORT_NAME" or (
+                name in _GLOBAL_READS and instruction.argval in OPAQUE_BUILTINS
+            )
             if name in _READS or name in _WRITES:
                 self.names[offset] = str(instruction.argval)
             if name in _WRITES:
@@ -105,10 +110,11 @@ class TraceScope:
         self.module_state = ModuleState()
         self.used_names: dict[str, None] = {}
         """The names of the traced functions, and of the attributes and globals that they mention."""
+        self.function_names: set[str] = set()
         self.namespaces: dict[int, dict[str, Any]] = {}
         """The globals of the traced functions, by id."""
-        self.imports = False
-        """Whether a traced function has an import statement."""
+        self.hides_state = False
+        """Whether a traced function has an import statement, or uses one of `OPAQUE_BUILTINS`."""
         self._prepare = prepare
         self._included: set[str] = set()
         self._cache: dict[int, tuple[SchedulingPoints | None, CodeType]] = {}
@@ -138,8 +144,9 @@ class TraceScope:
                 self.module_state.watch(frame, set(entry[0].writes.values()))
             if entry[0]:
                 self.used_names |= dict.fromkeys((code.co_name, *code.co_names))
+                self.function_names.add(code.co_name)
                 self.namespaces[id(frame.f_globals)] = frame.f_globals
-                self.imports |= entry[0].imports
+                self.hides_state |= entry[0].hides_state
         return entry[0]
 
     def discover(self, frame: FrameType, *_: object) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import builtins
 import gc
 import logging
 import re
@@ -10,21 +11,45 @@ import sys
 import threading
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping
-from datetime import date, datetime, timedelta
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
 from functools import lru_cache, partial
 from itertools import chain, islice
-from types import BuiltinFunctionType, CellType, FunctionType, MethodType, ModuleType, NoneType
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    FunctionType,
+    GetSetDescriptorType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+    NoneType,
+)
 from typing import Any, Final, NamedTuple
 
 from dscheck.testing.concurrency.introspection import TEST_TOOLS, get_attributes
 from dscheck.testing.concurrency.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling_points import OPAQUE_BUILTINS, TraceScope
 
 _MAX_ITEMS: Final = 1_000
 _ATOMS: Final = frozenset(
-    {NoneType, bool, int, float, complex, str, bytes, range, date, datetime, timedelta, Decimal, re.Pattern}
+    {
+        NoneType,
+        bool,
+        int,
+        float,
+        complex,
+        str,
+        bytes,
+        range,
+        date,
+        datetime,
+        timedelta,
+        timezone,
+        Decimal,
+        re.Pattern,
+    }
 )
 _CONTAINERS: Final = (list, tuple, deque, set, frozenset, bytearray)
 _TRANSPARENT: Final = frozenset({object, dict, OrderedDict, defaultdict, *_CONTAINERS})
@@ -32,11 +57,13 @@ _TRANSPARENT: Final = frozenset({object, dict, OrderedDict, defaultdict, *_CONTA
 _STATELESS_MODULES: Final = frozenset(
     """
     abc asyncio bisect builtins collections contextlib copy dataclasses datetime enum functools heapq
-    itertools json logging math operator queue re threading time typing
+    inspect itertools json logging math operator queue re threading time types typing
     """.split()  # noqa: SIM905 - one word a line would be long
 )
 """The modules of the standard library whose functions change only what they are given."""
-_OPEN_NAMES: Final = frozenset({"open", "eval", "exec", "globals", "__import__"})
+_STATELESS_IN_SYS: Final = frozenset(
+    {"__doc__", "__name__", "exc_info", "float_info", "is_finalizing", "maxsize", "platform", "version_info"}
+)
 _IMMUTABLE_TYPE: Final = 1 << 8
 """The flag of a class that is written in C."""
 _TASK_LOCKS: Final = (asyncio.Lock, asyncio.Semaphore, asyncio.BoundedSemaphore)
@@ -107,7 +134,8 @@ class _Walk:
     def __init__(self, scope: TraceScope, locks: Locks) -> None:
         self.parts: dict[str, tuple[object, ...]] = {}
         self.aliases: set[tuple[str, str]] = set()
-        self.is_complete = not scope.imports and _OPEN_NAMES.isdisjoint(scope.used_names)
+        opaque = scope.used_names.keys() & OPAQUE_BUILTINS  # such as `path.open`, or the object's own `open`
+        self.is_complete = not scope.hides_state and opaque <= scope.function_names
         self._scope, self._locks = scope, locks
         self._seen: dict[int, tuple[tuple[str, int], object]] = {}
         """The place of each object: the name of its part, and its position there."""
@@ -181,6 +209,8 @@ class _Walk:
             return self._list_code_contents(value)
         if cls in (MethodType, CellType):
             return gc.get_referents(value)
+        if cls in (MemberDescriptorType, GetSetDescriptorType):  # the values are in the instances
+            return []
         if cls is partial:
             return [value.func, value.args, value.keywords]
         if cls is threading.Condition:  # its other attributes are methods of the lock
@@ -220,12 +250,21 @@ class _Walk:
         module = vars(value).get("__name__") if issubclass(cls, ModuleType) else value.__module__
         package = str(module).partition(".")[0].lstrip("_")
         if package in sys.stdlib_module_names or package == "dscheck" or cls is BuiltinFunctionType:
-            self.is_complete &= package in _STATELESS_MODULES or package == "dscheck"
+            self.is_complete &= self._is_stateless(value, package)
             return [str(module) if issubclass(cls, ModuleType) else value.__name__]
         if cls is FunctionType:
             return [value.__qualname__, value.__closure__, value.__defaults__, *vars(value).values()]
         bases = value.__bases__ if issubclass(cls, type) else ()
         return [*chain.from_iterable(self.list_named(vars(value))), *bases]
+
+    def _is_stateless(self, value: object, package: str) -> bool:
+        """Return whether untraced code, as far as it is used, changes only what it is given."""
+        names = self._scope.used_names.keys()
+        if value is sys:
+            return names & vars(sys).keys() <= _STATELESS_IN_SYS
+        if value is builtins:
+            return names.isdisjoint(OPAQUE_BUILTINS)
+        return package in _STATELESS_MODULES or package == "dscheck"
 
 
 def _is_held(lock: Any) -> bool:
