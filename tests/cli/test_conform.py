@@ -225,3 +225,19 @@ def test_json_stands_for_a_value(value: object, same: object, different: object)
     assert matches(value, to_json(value))
     assert matches(value, same)
     assert not matches(value, different)
+
+
+def test_a_failure_at_the_exit_is_a_warning() -> None:
+    result = conform("import atexit; atexit.register(os._exit, 66)", "--strict")
+    assert result.exit_code == 3
+    assert "exited with status 66 at the end of its input" in result.output
+
+
+def test_guards_without_any_answer_are_left_out() -> None:
+    result = conform("if op == 'allows' and name == 'release': reply = {'allows': None}", "--allows")
+    assert "the guards of release (the adapter never said whether it allows them)" in result.output
+
+
+def test_an_incomplete_reset_is_named() -> None:
+    result = conform("if late: stale = 1\nif op == 'reset' and 'stale' in dir(): state['mode'] = 2")
+    assert "an earlier run began correctly in this state" in result.output

@@ -129,6 +129,33 @@ def test_action_beyond_the_length_of_runs_is_still_taken() -> None:
         conforms(Counter, Broken, steps=3)
 
 
+@pytest.mark.slow
+def test_default_runs_are_longer_if_the_search_is_cut_early(monkeypatch) -> None:
+    class Wide(Model):
+        count: int = var(0)
+        noise: int = var(0)
+
+        @action
+        def stir(self) -> None:
+            self.noise = choose(range(100))
+
+        @action
+        def increment(self) -> None:
+            self.count += 1
+
+    class Saturating(CounterAdapter):
+        def stir(self, noise: int) -> None: ...
+
+        def increment(self) -> None:
+            self.count = min(self.count + 1, 21)
+
+    monkeypatch.setattr("dscheck.testing.model_based.cover._MIN_STATES", 1_500)
+    monkeypatch.setattr("dscheck.testing.model_based.cover._STATES_PER_STEP", 0)
+    with pytest.raises(AssertionError, match="after 22 steps"):
+        conforms(Wide, Saturating, budget=1_000)
+    conforms(Wide, Saturating, budget=1_000, steps=20)
+
+
 def test_unbounded_model_is_never_called_covered() -> None:
     summary = summarise(Counter, CounterAdapter, steps=3)
     assert re.search(r"all 2 actions; \d+ of at least \d+ paths; \d+ of at least \d+ transitions", summary)

@@ -27,7 +27,7 @@ def conforms(
     model: Model | type[Model],
     adapter: Callable[..., Any],
     *,
-    steps: int = DEFAULT_LENGTH,
+    steps: int | None = None,
     cover: CoverKind = "transitions",
     budget: int | None = None,
     allow_vacuous: bool = False,
@@ -71,6 +71,7 @@ def conforms(
         model: A model instance, or a model class to use with its default parameters.
         adapter: The adapter's class, or a function that returns an adapter.
         steps: The maximum number of steps in a run. Only a run to an action that needs more is longer.
+            By default it is 20, but 40 for a run to a path if the model is too large to search 20 steps deep.
         cover: What to cover: "actions", "paths" or "transitions". Each includes those before it.
         budget: The steps of all covering runs together. By default it is `steps` times Hypothesis's
             `max_examples`, so 2,000; actions may then need more, and transitions end at half of it.
@@ -83,12 +84,14 @@ def conforms(
             nothing was tested, or if `budget` left no run for an action that the model can reach.
     """
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
+    length = DEFAULT_LENGTH if steps is None else max(0, steps)
     options = CoverOptions(
         kind=cover,
-        budget=max(1, steps * settings().max_examples) if budget is None else budget,
+        budget=max(1, length * settings().max_examples) if budget is None else budget,
         is_budget_firm=budget is not None,
-        length=max(0, steps),
-        depth=None if steps > 0 else 0,
+        length=length,
+        is_length_firm=steps is not None,
+        depth=None if length else 0,
     )
     strictness = Account(allow_vacuous=allow_vacuous, strict=strict)
     try:

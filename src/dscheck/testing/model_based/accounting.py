@@ -146,6 +146,9 @@ def account_for_comparison(comparison: Comparison) -> Account:
     if not comparison.driver.guards:
         reason = "the adapter is not asked what it allows"
         left_out.append(Omission("steps that the model forbids", 1, reason, ignored=True))
+    if unanswered := [name for name, is_answered in comparison.is_answered.items() if not is_answered]:
+        reason = "the adapter never said whether it allows them"
+        left_out.append(Omission(f"the guards of {_join(unanswered)}", len(unanswered), reason, ignored=True))
     return Account(
         left_out=tuple(left_out),
         exercised=tuple(Exercise(unit, counts[unit]) for unit in ("run", "step", "comparison")),

@@ -50,6 +50,7 @@ def check_conformance(
         return _report_mismatch(comparison, _shorten(comparison, mismatch, search))
 
     account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
+    account += Account(warnings=driver.finish())
     verdict, model = account.verdict(complete=True), walker.model
     headline = f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
     if verdict is not Verdict.HOLDS:

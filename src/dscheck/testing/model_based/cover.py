@@ -41,6 +41,8 @@ class CoverOptions:
     """No run is longer, and nothing deeper is searched."""
     length: int | None = None
     """No run is longer, unless it needs more steps to reach an action."""
+    is_length_firm: bool = True
+    """If not, and the search is cut before `length`, the runs to paths may be twice as long."""
     guards: Collection[Guard] = ()
     """The guards that can be compared, so that their disabled paths count too."""
 
@@ -136,8 +138,11 @@ class Cover:
     def _walk_to_paths(self) -> Iterator[Walk]:
         """The methods take turns, so that one with many paths cannot use up the budget."""
         by_method: dict[tuple[str, bool], list[Call]] = {}
+        limit = self.max_length
+        if limit and not self.options.is_length_firm and self.search.first.report.depth < limit:
+            limit *= 2  # the later searches do not find the shortest runs
         for call in self.paths:
-            if self.max_length is None or self.search.witnesses[call].depth < self.max_length:
+            if limit is None or self.search.witnesses[call].depth < limit:
                 by_method.setdefault((call.name, call.is_enabled), []).append(call)
         for calls in by_method.values():
             Random(0).shuffle(calls)

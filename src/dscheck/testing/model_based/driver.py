@@ -75,6 +75,10 @@ class Driver(ABC):
     def format(self, value: Any) -> str:
         """Format a value of the model or the adapter as the adapter would write it."""
 
+    def finish(self) -> tuple[str, ...]:
+        """End a test in which all runs passed, and return its warnings."""
+        return ()
+
 
 @dataclass(frozen=True)
 class Mismatch:
@@ -94,6 +98,9 @@ class Comparison:
         self.counts: Counter[str] = Counter()
         self.compared: Counter[str] = Counter()
         """After how many steps each variable was compared."""
+        self.is_answered: dict[str, bool] = {}
+        """For each step whose guard the adapter was asked about: whether it ever knew the answer."""
+        self._passed_starts: set[StateKey] = set()
         self.position = Walk(())
         """The current walk, up to the step in progress."""
 
@@ -104,13 +111,17 @@ class Comparison:
         try:
             with self.driver.open_run(walk.states[0]):
                 self._compare(walk.states[0], None)
+                self._passed_starts.add(walk.states[0])
                 for call in walk.calls:
                     length += 1
                     self.counts["step"] += 1
                     self.driver.step(call)
                     self._compare(walk.states[length], call)
         except DriverError as error:
-            return Mismatch(walk.prefix(length), error.kind, error.details)
+            details = list(error.details)
+            if walk.calls and not length and error.kind == DIFFERS and walk.states[0] in self._passed_starts:
+                details.append("an earlier run began correctly in this state; reset everything between runs")
+            return Mismatch(walk.prefix(length), error.kind, details)
         finally:
             self.position = walk.prefix(length)
         return None
@@ -160,6 +171,8 @@ class Comparison:
         """Return the adapter's known answers."""
         calls = self.walker.list_guarded(state, self.driver.guards) if self.driver.guards else ()
         answers = {call: self.driver.allows(call) for call in calls}
+        for call, answer in answers.items():
+            self.is_answered[call.name] = self.is_answered.get(call.name) or answer is not None
         return {call: answer for call, answer in answers.items() if answer is not None}
 
     def _compare_guards(self, answers: Mapping[Call, bool]) -> Iterator[str]:

@@ -110,6 +110,14 @@ class LineProcess:
         text = os.pread(self._stderr.fileno(), _STDERR_BYTES, start).decode(errors="replace")
         return [line.expandtabs(4) for line in text.splitlines() if line.strip()][-_STDERR_LINES:]
 
+    def end_input(self) -> str:
+        """Let the process exit, and return how it has failed, if it has."""
+        self._stdin.close()
+        with suppress(subprocess.TimeoutExpired):
+            if self._process.wait(_EXIT_SECONDS):
+                return str(self._describe_end())
+        return ""
+
     def close(self, *, wait: bool) -> None:
         """End the input, let the process exit if `wait` is set, and kill what is left of its group."""
         try:

@@ -47,6 +47,12 @@ class ProgramDriver(Driver):
         if process is not None:
             process.close(wait=wait)
 
+    def finish(self) -> tuple[str, ...]:
+        """Race detectors and sanitizers report through the exit status."""
+        failure = self._process.end_input() if self._process else ""
+        self.close(wait=False)
+        return (f"{self.name} {failure} at the end of its input",) if failure else ()
+
     @contextmanager
     def open_run(self, start: StateKey) -> Iterator[None]:
         process = self._process = self._process or LineProcess(self._command)
@@ -69,7 +75,7 @@ class ProgramDriver(Driver):
         choices = to_json(call.footprint.run.chosen)
         reply = self._request("step", name=call.name, args=_encode_arguments(call), choices=choices)
         if reply.get("error") is not None:
-            error = shorten(reply["error"], _MAX_WIDTH)
+            error = shorten(reply["error"], _MAX_WIDTH) or 'its "error" is empty; omit it to accept the step'
             raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}")
 
     def read_state(self) -> Mapping[str, Any]:
