@@ -181,3 +181,12 @@ def test_its_own_traces_of_the_catalogue_fit(name, tmp_path):
     (tmp_path / "own.itf.json").write_text(written.to_itf())
     result = follow(model, tmp_path / "own.itf.json", properties=())
     assert (result.verdict, result.events) == (Verdict.HOLDS, len(log) + 1), str(result)
+
+
+@pytest.mark.parametrize("index", [0, 1, 2])
+def test_a_node_that_only_some_states_have_is_a_doubt(run, index):
+    states = list(QUINT)
+    states[index] = QUINT[index] | {"bank::balance": {"#map": [["c1", bigint(0)]]}}
+    result = run(states)
+    assert result.verdict is Verdict.UNDECIDED
+    assert "c2.balance (only some states have it)" in str(result)

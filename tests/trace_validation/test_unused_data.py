@@ -151,3 +151,15 @@ def test_forms_of_time_stamps(tmp_path, early, late):
 def test_times_that_wrap_around_are_not_sorted(times):
     with pytest.raises(DscheckError, match="no full date"):
         follow(Pool, [work(at=times[0]), *(stop(at=time) for time in times[1:])], order_by="at")
+
+
+def test_times_in_different_named_zones_are_not_sorted():
+    def check(first, second):
+        log = [work(at=f"2025-10-26 {first}"), stop(at=f"2025-10-26 {second}")]
+        return follow(Pool, log, order_by="at").verdict
+
+    assert check("02:10:00 CET", "02:50:00 CET") is HOLDS
+    assert check("02:50:00 +0200 CEST", "01:10:00 UTC") is HOLDS
+    for later in ("02:10:00 CET", "01:10:00 UTC"):
+        with pytest.raises(DscheckError, match="only some are in CEST"):
+            check("02:50:00 CEST", later)

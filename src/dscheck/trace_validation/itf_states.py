@@ -173,12 +173,18 @@ class ItfMapping:
         self._of_model = [*variables_of(type(self._model)), *(["partition"] if layout.partition else [])]
         self._of_nodes = list({name: None for node in layout.nodes for name in variables_of(type(node))})
         self._of_nodes += ["up"] if layout.up else []
+        self._first_paths: set[str] = set()
 
     def __call__(self, state: ItfState) -> Reading | Start | list[Reading]:
         params = {name: value for name, value in (state.params or {}).items() if name in self._model.params}
         if any(self._model.params[name] != value for name, value in params.items()):
             return Start(**params)
         facts = dict(self._list_facts(state))
+        paths = {path for path in facts if "." in path}
+        if not state.index:
+            self._first_paths = paths
+        for path in sorted(paths ^ self._first_paths):  # a state in ITF is complete, unlike a line of a log
+            self._default.unused[path] = "only some states have it"
         if state.index and ACTION in state:
             return self._default({**self._describe_step(state), "after": facts})
         if not any("." in path or path == "in_flight" for path in facts):

@@ -9,7 +9,13 @@ from typing import TYPE_CHECKING
 from dscheck.trace_validation.events import Event, EventReader, locate_error
 from dscheck.trace_validation.matching import describe
 from dscheck.trace_validation.readings import LogError
-from dscheck.trace_validation.time_stamps import find_ambiguous_day, find_period, get_first, may_wrap_around
+from dscheck.trace_validation.time_stamps import (
+    find_ambiguous_day,
+    find_period,
+    find_zone_name,
+    get_first,
+    may_wrap_around,
+)
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.logs import Log
@@ -82,7 +88,11 @@ def _check_clocks(events: Iterable[Event], log: Log, has_clocks: bool) -> Iterat
 
 
 def _check_dates(logs: Sequence[Sequence[Event]], field: str) -> None:
-    """Refuse time stamps whose order depends on a date or a year that they lack."""
+    """Refuse time stamps whose order depends on a date, a year or an offset that they lack."""
+    zones = {find_zone_name(get_first(event.record, field)) for event in chain(*logs)}
+    if len(zones) > 1:
+        problem = f"of the times in {field}, only some are in {min(filter(None, zones))}"
+        raise LogError(f"{problem}; write them with offsets, such as 2026-11-24T01:35:00+01:00")
     examples = [get_first(events[0].record, field) for events in logs if events]
     periods = {find_period(example): example for example in examples}
     if not (period := min(filter(None, periods), default=None)):

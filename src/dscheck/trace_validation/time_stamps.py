@@ -39,6 +39,9 @@ _TIME_OF_DAY: Final = re.compile(
 _LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
 """An uptime in brackets, or a Unix time."""
 _AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
+_ZONE_NAME: Final = re.compile(
+    r":\d\d:\d\d(?:[.,]\d++)?(?: [AP]M)? ([A-Z][SD]T|(?:A[CEKW]|NZ|SA)[SD]T|[CEW]ES?T|MSK|HKT|SGT|BRT)\b"
+)
 _LEAP_YEAR: Final = 1972
 """The year of a date that has none."""
 _DAY_NS: Final = 86_400 * 10**9
@@ -127,6 +130,12 @@ def find_period(value: Any) -> int | None:
 def find_ambiguous_day(value: Any) -> str:
     """Return a date such as 01/02/25 before a time of day, if there is one."""
     match = _AMBIGUOUS_DAY.search(str(value), 0, _DATE_PREFIX)
+    return match[1] if match else ""
+
+
+def find_zone_name(value: Any) -> str:
+    """Return the name of a local time zone after a time of day. It gives no offset: CST has several."""
+    match = _ZONE_NAME.search(value, 0, _DATE_PREFIX) if isinstance(value, str) else None
     return match[1] if match else ""
 
 
