@@ -245,11 +245,12 @@ class _Walk:
     def _list_code_contents(self, value: Any) -> list[object]:
         """Return the variables that a module, class or function holds."""
         cls = type(value)
-        if cls is BuiltinFunctionType and not issubclass(type(value.__self__), ModuleType | NoneType):
+        is_builtin = issubclass(cls, BuiltinFunctionType)  # a method such as `Pattern.match` has a subclass
+        if is_builtin and not issubclass(type(value.__self__), ModuleType | NoneType):
             return [value.__name__, value.__self__]
         module = vars(value).get("__name__") if issubclass(cls, ModuleType) else value.__module__
         package = str(module).partition(".")[0].lstrip("_")
-        if package in sys.stdlib_module_names or package == "dscheck" or cls is BuiltinFunctionType:
+        if package in sys.stdlib_module_names or package == "dscheck" or is_builtin:
             self.is_complete &= self._is_stateless(value, package)
             return [str(module) if issubclass(cls, ModuleType) else value.__name__]
         if cls is FunctionType:
