@@ -313,6 +313,23 @@ def test_budget_ends_the_search():
         assert_passes(LockedCache, 10**6, seconds=0.001)
 
 
+class LongCalls:
+    def __init__(self):
+        self._lock = threading.Lock()
+        self._total = 0
+
+    def add(self):
+        with self._lock:
+            for _ in range(100):
+                self._total += 1
+            return self._total
+
+
+@pytest.mark.slow
+def test_long_calls_get_enough_schedules_for_a_verdict():
+    assert "no violation found" in assert_passes(LongCalls, 50, schedules=100, seconds=0.3)
+
+
 def test_account_says_if_a_clock_ended_the_search(monkeypatch):
     monkeypatch.setattr(budget, "process_time", count().__next__)
     assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=30)

@@ -91,6 +91,8 @@ _MIN_PROGRAMS: Final = 20
 """One generated program gets at most this fraction of the budget."""
 _PAIRS_SHARE: Final = 0.8
 """The part of the budget that may go to the enumeration."""
+_MAX_EXTENSION: Final = 10
+"""A search with too few schedules for a verdict gets up to this multiple of its budget in addition."""
 _ARGUMENTS_REMEDY: Final = (
     "annotate its parameters, or give strategies, as in "
     "arguments={'size': hypothesis.strategies.integers(1, 3)}"
@@ -229,6 +231,7 @@ class _TestRunner:
                     self._check_self_pairs(phase, share)
                 for phase in phases:
                     self._check_generated(phase, self._budget.remaining / (len(phases) - phases.index(phase)))
+                self._extend_short_search(phases)
                 break
             except NeedsLoop as signal:
                 self._subject.loop_members.add(signal.args[0])
@@ -350,6 +353,21 @@ class _TestRunner:
                 raise abort.args[0] from None
             self._was_cut = True
 
+    @property
+    def _is_too_short(self) -> bool:
+        statistics = self._checker.statistics
+        return self._was_cut and statistics.schedules < statistics.programs + _MIN_PROGRAMS
+
+    def _extend_short_search(self, phases: Sequence[_Phase]) -> None:
+        """Run enough schedules for a verdict, if long calls have spent the budget on sequential runs."""
+        budget = Budget(self._subject.work, self._seconds * _MAX_EXTENSION)
+        schedules = min(self._options["schedules"], _MIN_PROGRAMS + 1)
+        for phase in phases:
+            self._enter(phase)
+            for name in phase.members:
+                if self._is_too_short and not budget.is_spent:
+                    self._checker.check([self._calls.examples[name][:1]] * 2, schedules, budget)
+
     def _keep_first_uses(self, phases: Sequence[_Phase]) -> None:
         """Leave modules as calls would, because other code may read what they stored there."""
         programs = self._subject.scope.module_state.stop_undoing()
@@ -379,7 +397,7 @@ class _TestRunner:
         account += Account(
             left_out=tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
         )
-        is_too_short = self._was_cut and statistics.schedules < statistics.programs + _MIN_PROGRAMS
+        too_short = Doubt("the time ran out after a few schedules", "raise seconds=")
         return account + Account(
             left_out=tuple(
                 Omission(
@@ -388,7 +406,7 @@ class _TestRunner:
                 for name, reason in skipped.items()
             ),
             assumptions=tuple(self._list_assumptions(phases)),
-            untested=(Doubt("the time ran out after a few schedules", "raise seconds="),) * is_too_short,
+            untested=(too_short,) if self._is_too_short else (),
             allow_vacuous=options["allow_vacuous"],
             strict=options["strict"],
         )
