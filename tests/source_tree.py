@@ -1,4 +1,4 @@
-"""Static analysis of the source tree for test_structure.py: files, functions, imports and references."""
+"""Static analysis of the source tree for test_structure.py: files, definitions, imports and references."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import os
 import re
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import cache
 from itertools import chain
 from pathlib import Path
@@ -44,40 +43,6 @@ def parse_file(path: Path) -> ast.Module:
 
 def format_location(path: Path, line: int) -> str:
     return f"{path.relative_to(ROOT)}:{line}"
-
-
-@dataclass(frozen=True)
-class Function:
-    """A function's location and length."""
-
-    path: Path
-    line: int
-    name: str
-    lines: int
-
-
-def iter_functions(path: Path) -> Iterator[Function]:
-    """Yield a file's functions. Lengths include decorators and nested functions, but not documentation."""
-    if path.suffix == ".py":
-        for node in ast.walk(parse_file(path)):
-            if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-                first = min([node.lineno, *(d.lineno for d in node.decorator_list)])
-                doc = node.body[0]
-                doc_lines = doc.end_lineno - doc.lineno + 1 if ast.get_docstring(node) else 0
-                yield Function(path, first, node.name, (node.end_lineno or first) - first + 1 - doc_lines)
-    else:
-        yield from iter_rust_functions(path)
-
-
-def iter_rust_functions(path: Path) -> Iterator[Function]:
-    """Yield Rust functions. With rustfmt, each ends at the first closing brace at its own indentation."""
-    lines = path.read_text("utf-8").splitlines()
-    for start, line in enumerate(lines):
-        if head := re.match(r"(\s*)(?:pub(?:\([^)]*\))? )?(?:const |unsafe |extern \"C\" )*fn (\w+)", line):
-            closing = re.compile(rf"{head[1]}(\}}|\).*;)$")
-            below = (row for row in range(start + 1, len(lines)) if closing.match(lines[row]))
-            end = start if line.endswith((";", "}")) else next(below)
-            yield Function(path, start + 1, head[2], end - start + 1)
 
 
 def module_name(path: Path) -> str:

@@ -6,7 +6,7 @@ from importlib import import_module
 
 import pytest
 
-from dscheck._moved import MOVED, current_path
+from dscheck._compat.moved import MOVED, current_path
 from dscheck.common.cluster import Cluster
 
 

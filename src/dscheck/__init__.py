@@ -20,7 +20,7 @@
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from dscheck import _moved
+from dscheck._compat import moved as _moved
 
 if TYPE_CHECKING:
     from dscheck.checker.mutation.mutate import mutate

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.aliases import is_called_by_dscheck
+from dscheck._compat.aliases import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.excuses import EXCUSED

@@ -10,7 +10,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from dscheck.common import aliases, spelling
+from dscheck._compat import aliases
+from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.verdict import Verdict
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
 from dscheck.common.stored import VERIFICATION

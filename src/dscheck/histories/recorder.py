@@ -20,7 +20,7 @@ from types import TracebackType
 from typing import Any, Final, Self, cast
 from weakref import WeakKeyDictionary, finalize
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.histories.history import History
 from dscheck.histories.known_classes import infer_header, list_initial_entries

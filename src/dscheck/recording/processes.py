@@ -23,7 +23,7 @@ from tempfile import NamedTemporaryFile, gettempdir
 from time import monotonic, sleep
 from typing import IO, Any, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.recording import supervisor

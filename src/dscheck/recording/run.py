@@ -13,7 +13,7 @@ from threading import Event
 from time import monotonic, sleep
 from typing import Any, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact

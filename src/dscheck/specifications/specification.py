@@ -9,7 +9,7 @@ from fractions import Fraction
 from types import FunctionType
 from typing import Any, ClassVar, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same
 from dscheck.specifications.functions import Function, simplify_name

@@ -12,6 +12,7 @@
 #   revisions.py   former revisions of catalogue models, also for their subclasses (inheritance.py)
 #   values.py      validity, equality and canonical order of values
 
+from dscheck._compat import aliases
 from dscheck.checker.notation.actions import action, choose, receive, require
 from dscheck.checker.notation.counters import Counter, counter
 from dscheck.checker.notation.formulas import Formula, all_of, any_of, enabled, implies, now, taken, until
@@ -44,7 +45,6 @@ from dscheck.checker.notation.properties import (
 from dscheck.checker.notation.tables import each
 from dscheck.checker.notation.variables import durable, var, volatile
 from dscheck.checker.notation.views import view
-from dscheck.common import aliases
 
 __all__ = [
     "Count",

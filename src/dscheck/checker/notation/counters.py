@@ -7,9 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Self, cast
 
+from dscheck._compat import aliases
 from dscheck.checker.notation.run import Place, current_run, require_run
 from dscheck.checker.notation.values import NotAValue, key
-from dscheck.common import aliases
 from dscheck.common.errors import ModelError
 
 

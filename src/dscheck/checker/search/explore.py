@@ -10,6 +10,7 @@ from os import PathLike
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.checkpoint import (
@@ -33,7 +34,6 @@ from dscheck.checker.search.request import (
 from dscheck.checker.search.result import Result
 from dscheck.checker.search.view import resolve_engine
 from dscheck.checker.search.worker_pool import WorkerPool
-from dscheck.common import aliases
 from dscheck.common.account import check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.garbage import collect_garbage_rarely

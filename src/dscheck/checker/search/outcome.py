@@ -8,9 +8,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Self
 
+from dscheck._compat import aliases
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.checker.traces.terminal import format_finding, format_trace
-from dscheck.common import aliases
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
 from dscheck.common.text import Line, escape_unprintable

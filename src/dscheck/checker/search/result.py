@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck._compat import aliases
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.checker.search import terminal
@@ -17,7 +18,6 @@ from dscheck.checker.search.properties import EMPTY_RANGE, CheckedProperty
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.symmetry import SymmetryStats
 from dscheck.checker.search.worker_pool import ClusterStats
-from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.common.stored import RESULT
 from dscheck.common.text import Line

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 
 Bindings = tuple[tuple[str, str], ...]
 """Names with their formatted values."""

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import astuple, dataclass, field
 from typing import Any
 
+from dscheck._compat import aliases
 from dscheck.checker.traces.additions import format_addition
 from dscheck.checker.traces.itf_values import EncodedValues
-from dscheck.common import aliases
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 
 T = TypeVar("T")

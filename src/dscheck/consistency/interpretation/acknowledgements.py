@@ -14,7 +14,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.consistency.interpretation.counter_results import are_counter_values, may_be_wrong_values
 from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes, interpret_deletes

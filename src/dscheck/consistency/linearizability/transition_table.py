@@ -10,8 +10,8 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck._compat import aliases
 from dscheck._engine import StepCache
-from dscheck.common import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.limits import raise_if_out_of_memory

@@ -11,7 +11,7 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import Any, ClassVar, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.recording.processes import Server, find_free_port, wait_until
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.system import NoEffect, NotLeader, System, open_connection

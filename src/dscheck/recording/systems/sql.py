@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, closing, contextmanager, nullcont
 from copy import copy
 from typing import Any, ClassVar, Final, Self
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.recording.systems.connection_errors import find_advice, strip_noise

@@ -17,7 +17,7 @@ from tempfile import TemporaryDirectory
 from types import ModuleType
 from typing import Any, ClassVar, Final, Self
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network

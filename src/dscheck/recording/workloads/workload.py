@@ -11,7 +11,7 @@ from mmap import mmap
 from random import Random
 from typing import Any, ClassVar, Final, TypeVar, cast
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.histories.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.systems.invalid import raise_if_invalid

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from dataclasses import asdict, astuple, dataclass
 from typing import Any, Final
 
+from dscheck._compat import aliases
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof import terminal
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace, TraceMessage
-from dscheck.common import aliases
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
 

@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.statuses import Status, classify_error, lookup_status, normalise_word
 from dscheck.histories.formats.encoding import parse_fraction

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.questions import OpenQuestions
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.formatting import plural
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.cells import is_error, parse_outcome

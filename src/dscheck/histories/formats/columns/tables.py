@@ -18,7 +18,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common import aliases
+from dscheck._compat import aliases
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account

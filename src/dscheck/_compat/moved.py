@@ -12,7 +12,7 @@ from types import ModuleType
 from typing import Final
 
 MOVED: Final[dict[str, str]] = {
-    "dscheck.checker.aliases": "dscheck.common.aliases",
+    "dscheck.checker.aliases": "dscheck._compat.aliases",
     "dscheck.checker.cluster": "dscheck.common.cluster",
     "dscheck.checker.consistency": "dscheck.consistency",
     "dscheck.checker.errors": "dscheck.common.errors",
@@ -21,6 +21,7 @@ MOVED: Final[dict[str, str]] = {
     "dscheck.checker.specifications": "dscheck.specifications",
     "dscheck.checker.stored": "dscheck.common.stored",
     "dscheck.checker.verdict": "dscheck.common.verdict",
+    "dscheck.common.aliases": "dscheck._compat.aliases",
     "dscheck.consistency.acknowledgements": "dscheck.consistency.interpretation.acknowledgements",
     "dscheck.consistency.datatypes": "dscheck.consistency.interpretation.datatypes",
     "dscheck.consistency.judgement": "dscheck.consistency.level_result",

@@ -295,6 +295,6 @@ def names(module: str, renamed: Mapping[str, str]) -> None:
 def modules(renamed: Mapping[str, str]) -> None:
     """Keep former module paths importable at once, where the path is also an attribute of its package.
 
-    Other moved modules are listed in `dscheck._moved`, whose import would overwrite such an attribute.
+    Other moved modules are listed in `dscheck._compat.moved`, whose import would overwrite such an attribute.
     """
     sys.modules.update({former: import_module(current) for former, current in renamed.items()})

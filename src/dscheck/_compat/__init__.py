@@ -1,0 +1,1 @@
+"""What keeps the programs and stored files of earlier releases working."""
