@@ -158,6 +158,7 @@ _OPTIONS: Final = (
         help="New folder for the run.  [default: SYSTEM-WORKLOAD, numbered if it exists]",
     ),
     _output("--verify", is_flag=True, help="Also check the history and write an HTML report."),
+    _output("--verbose", is_flag=True, help="With --verify, show the table of all levels that were checked."),
     allow_vacuous("Output"),
     strict_option("Output"),
 )
@@ -187,6 +188,7 @@ def record(
     seed: int,
     into: Path | None,
     verify: bool,
+    verbose: bool,
     allow_vacuous: bool,
     strict: bool,
     **options: Any,
@@ -229,7 +231,7 @@ def record(
             numbered=into is None,
         )
     show([Line("note", f"recorded: {history}")], err=True)
-    ctx.exit(_report_run(history, check, files))
+    ctx.exit(_report_run(history, check, files, verbose=verbose))
 
 
 def _pop_command_faults(options: dict[str, Any]) -> list[CommandFault]:
@@ -256,7 +258,11 @@ def _prepare_check(run: Run, *, strict: bool) -> Callable[[Path, str], Verificat
 
 
 def _report_run(
-    history: Path, check: Callable[[Path, str], Verification] | None, files: Mapping[str, Path]
+    history: Path,
+    check: Callable[[Path, str], Verification] | None,
+    files: Mapping[str, Path],
+    *,
+    verbose: bool,
 ) -> int:
     """Show the run's account, or check it and write the reports. Return the exit status."""
     fields = {"level": str, "account": dict, "last_error": str}
@@ -269,7 +275,7 @@ def _report_run(
     write_text(history.with_name("verdict.json"), render_json(result))
     page = history.with_name("page.html")
     write_text(page, result.to_html())
-    show(result.lines(), err=_outputs.uses_stdout(files))
+    show(result.lines(verbose=verbose), err=_outputs.uses_stdout(files))
     _outputs.write(result, files)
     show([*errors, Line("note", f"report: {page}")], err=True)
     return result.exit_code

@@ -129,6 +129,7 @@ _CHECK_OPTIONS = (
     help="Check linearizability of a history that does not fit in memory, using DIR for temporary files.",
 )
 @cluster_option("Limits")
+@option("Output", "--verbose", is_flag=True, help="Show the table of all levels that were checked.")
 @_outputs
 @click.pass_context
 def verify(
@@ -141,6 +142,7 @@ def verify(
     memory: int | None,
     disk: Path | None,
     cluster: str | None,
+    verbose: bool,
     **options: Any,
 ) -> None:
     """Check the history in FILE (or in several files of one run) against consistency levels.
@@ -170,7 +172,7 @@ def verify(
         result = run(paths, request, on_read=show_warnings)
     try:
         with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
-            show(result.lines(), err=_outputs.uses_stdout(output_files))
+            show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
             _outputs.write(result, output_files)
     except LimitReached as reached:
         click.echo(f"{reached} before the report was complete", err=True)

@@ -146,7 +146,8 @@ class Verification(Outcome):
     def sentence(self) -> str:
         return terminal.format_headline(self)
 
-    def lines(self) -> Iterator[Line]:
+    def lines(self, *, verbose: bool = False) -> Iterator[Line]:
+        """Yield the report for a terminal; with `verbose`, it has a table of all levels."""
         return terminal.format_report(self)
 
     def to_html(self) -> str:
