@@ -15,7 +15,7 @@ MICRO_OPERATIONS = {"r", "w", "read", "write", "append", "add", "inc", "delete"}
 OWN_NAMES = [set(cls.functions) for cls in SPECIFICATIONS.values()]
 EXEMPT = {
     "consistency/interpretation/python_containers.py": 1,  # the methods of Python's lists and deques
-    "consistency/vacuity.py": 1,  # the functions of Jepsen's kafka workload that observe a log
+    "consistency/caveats/vacuity.py": 1,  # the functions of Jepsen's kafka workload that observe a log
     "histories/formats/columns/functions.py": 1,  # the spellings of a transaction's steps
     "histories/normalize/other_lines.py": 1,  # words that make a line of free text look like an operation
     "histories/proxies.py": 1,  # the methods of Python's queues

@@ -7,7 +7,7 @@ import pytest
 from command import dscheck
 from dscheck import verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.databases import DATABASES, list_names
+from dscheck.consistency.definitions.databases import DATABASES, list_names
 from dscheck.consistency.levels import resolve
 from isolation.textbook import overlapping
 

@@ -17,8 +17,8 @@ from brute import sessions as session_oracles
 from dscheck.common.limits import LimitReached
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checks import HistoryChecks
-from dscheck.consistency.implications import Implications, implies
-from dscheck.consistency.isolation.levels import canonicalize, find_violated_levels
+from dscheck.consistency.definitions.implications import Implications, implies
+from dscheck.consistency.definitions.isolation_levels import canonicalize, find_violated_levels
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import IMPLICATIONS, REGISTER_IMPLICATIONS, select_strongest, select_weakest
 from dscheck.consistency.verification import Verification

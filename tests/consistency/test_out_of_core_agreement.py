@@ -15,7 +15,7 @@ from command import dscheck
 from consistency.test_out_of_core import make_interval, verify_partitioned, write_file
 from dscheck import Recorder, Verification, verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.excuses import EXCUSED
+from dscheck.consistency.caveats.excuses import EXCUSED
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from histories.test_watched_errors import ABSENT, record_error
 from histories.test_watched_options import Directory, Entries

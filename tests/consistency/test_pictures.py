@@ -13,12 +13,12 @@ from browser import match_colour, needs_browser, screenshot
 from consistency.builders import build_sequential
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness
-from dscheck.consistency.pictures import cycle, timeline
-from dscheck.consistency.pictures.context import select_rows
-from dscheck.consistency.pictures.lattice import render as render_lattice
-from dscheck.consistency.pictures.page import render_page
-from dscheck.consistency.sessions.picture import draw
-from dscheck.consistency.sessions.staleness import format_percent
+from dscheck.consistency.reports import cycle, timeline
+from dscheck.consistency.reports.lattice import render as render_lattice
+from dscheck.consistency.reports.page import render_page
+from dscheck.consistency.reports.staleness_chart import draw
+from dscheck.consistency.reports.timeline import select_rows
+from dscheck.consistency.sessions.registers.staleness import format_percent
 from dscheck.consistency.verification import Verification
 from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, NEVER, Event, History

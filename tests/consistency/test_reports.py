@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from dscheck import verify
-from dscheck.consistency.anomaly_groups import group_anomalies
+from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
 from isolation.textbook import overlapping

@@ -7,8 +7,8 @@ import pytest
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import LEVELS
 from dscheck.consistency.isolation.transactions import build_engine_transactions
 from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.consistency.levels import list_implied, select_strongest, select_weakest

@@ -8,8 +8,12 @@ import pytest
 
 from brute.isolation import find_satisfied_levels
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import (
+    canonicalize,
+    find_violated_levels,
+    get_level_name,
+)
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import canonicalize, find_violated_levels, get_level_name
 from dscheck.consistency.levels import list_implied
 from isolation.edge_cases import KINDS, generate_edge_case_history
 from sampling import scale_count

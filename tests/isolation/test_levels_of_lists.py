@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 
 from brute.isolation import find_satisfied_levels
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import LEVELS, canonicalize
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import LEVELS, canonicalize
 from dscheck.consistency.levels import list_implied
 from dscheck.histories.history import History
 from isolation.lists import all_list_histories, generate_list_history, is_valid_edge

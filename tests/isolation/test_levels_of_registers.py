@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from brute.isolation import find_satisfied_levels
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import canonicalize
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import canonicalize
 from dscheck.histories.history import History
 from isolation.generators import all_histories, generate_history
 from sampling import scale_count, subsample

@@ -13,8 +13,8 @@ import pytest
 from brute.isolation import build_base_order, find_satisfied_levels
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import canonicalize
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import canonicalize
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder, Micro
 from dscheck.histories.history import FAIL, INCREMENT, INFO, OK, History, MicroOperations

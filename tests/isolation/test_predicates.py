@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from brute.isolation import find_satisfied_levels
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import canonicalize
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import canonicalize
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, History
 from isolation.generators import Micro, generate_history, interleave

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dscheck import _engine
-from dscheck.consistency.isolation.levels import LEVELS, Level, canonicalize
+from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, canonicalize
 from dscheck.consistency.isolation.registers.cycles import Case
 from dscheck.consistency.isolation.registers.explanations import Link
 from dscheck.consistency.isolation.registers.facts import TransactionFacts, extract_facts

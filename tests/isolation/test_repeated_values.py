@@ -10,8 +10,8 @@ import pytest
 from brute.isolation import NAMES, find_satisfied_levels
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import canonicalize, find_violated_levels
 from dscheck.consistency.isolation.check import check
-from dscheck.consistency.isolation.levels import canonicalize, find_violated_levels
 from dscheck.consistency.isolation.registers import unordered
 from dscheck.histories.history import History
 from isolation.generators import all_two_value_histories, generate_history, generate_two_value_history

@@ -18,7 +18,7 @@ from dscheck import Verdict
 from dscheck.consistency.levels import list_implied
 from dscheck.consistency.linearizability.check import check as check_order
 from dscheck.consistency.sessions.check import LEVELS, check
-from dscheck.consistency.sessions.uncertain_reads import PossibleWorlds
+from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorlds
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, OK, History
 from sampling import scale_count, subsample

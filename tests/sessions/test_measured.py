@@ -11,9 +11,10 @@ import numpy as np
 import pytest
 
 from dscheck import Verdict
-from dscheck.consistency.sessions import picture, staleness
+from dscheck.consistency.reports import staleness_chart
 from dscheck.consistency.sessions.check import check
-from dscheck.consistency.sessions.uncertain_reads import PossibleWorlds
+from dscheck.consistency.sessions.registers import staleness
+from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorlds
 from dscheck.histories.building import Builder
 from sessions.replica import Simulation, simulate_replica
 
@@ -113,8 +114,8 @@ def test_text_and_chart_render_and_survive_a_json_round_trip() -> None:
     assert lines[0].startswith("stale by versions: ")
     decoded = json.loads(json.dumps(result.to_json()))["measures"]
     for measure in ("versions", "time"):
-        svg = picture.draw(result.measures, measure)
-        assert svg == picture.draw(decoded, measure)
+        svg = staleness_chart.draw(result.measures, measure)
+        assert svg == staleness_chart.draw(decoded, measure)
         ElementTree.fromstring(svg)
         assert "nan" not in svg
 
@@ -124,9 +125,9 @@ def test_renders_no_chart_without_stale_reads() -> None:
     builder.respond(builder.invoke(0, "write", 1, key="x", at=0), at=5)
     written = check(builder.build(), ["bounded-staleness"])[0]
     assert list(staleness.format_measures(written.measures)) == []
-    assert picture.draw(written.measures, "versions") == ""
+    assert staleness_chart.draw(written.measures, "versions") == ""
     builder.respond(builder.invoke(0, "read", key="x", at=6), 1, at=9)
     fresh = check(builder.build(), ["bounded-staleness:k=1"])[0]
     assert fresh.verdict is Verdict.HOLDS
-    assert picture.draw(fresh.measures, "time") == ""
+    assert staleness_chart.draw(fresh.measures, "time") == ""
     assert next(staleness.format_measures(fresh.measures)).startswith("stale by versions: 0 % of 1 read ")

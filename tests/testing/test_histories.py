@@ -9,7 +9,7 @@ from hypothesis import Phase, find, given, settings
 from hypothesis import strategies as st
 
 from dscheck import DscheckError, History, Specification, Verdict, verify
-from dscheck.consistency.isolation.levels import LEVELS
+from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.register import MultiRegister
 from dscheck.specifications.specification import REFUSED, Call

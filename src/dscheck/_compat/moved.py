@@ -26,6 +26,7 @@ MOVED: Final[dict[str, str]] = {
     "dscheck.consistency.datatypes": "dscheck.consistency.interpretation.datatypes",
     "dscheck.consistency.judgement": "dscheck.consistency.level_result",
     "dscheck.consistency.results": "dscheck.consistency.interpretation.acknowledgements",
+    "dscheck.consistency.sessions.picture": "dscheck.consistency.reports.staleness_chart",
     "dscheck.specifications.given_out": "dscheck.specifications.unique_ids",
 }
 """From former to current path.  A package's entry covers its modules, which may have moved again."""

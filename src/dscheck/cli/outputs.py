@@ -41,7 +41,7 @@ class Output(NamedTuple):
 
 JSON: Final = "dscheck.cli.outputs:render_json"
 HTML: Final = "dscheck.cli.outputs:render_html"
-VERIFICATION_JUNIT: Final = "dscheck.consistency.junit:render_junit"
+VERIFICATION_JUNIT: Final = "dscheck.consistency.reports.junit:render_junit"
 DIAGRAMS: Final = (
     Output("html", "Write an HTML page with a sequence diagram.", HTML),
     Output("svg", "Write the sequence diagram as SVG.", "dscheck.cli.diagrams:render_svg"),

@@ -10,13 +10,12 @@ from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_with_and
 from dscheck.common.verdict import Verdict
-from dscheck.consistency import databases
-from dscheck.consistency.implications import propagate_verdicts
+from dscheck.consistency.definitions import databases
+from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.isolation.bank import BANK_LEVELS
 from dscheck.consistency.level_result import INTERRUPT_REASON, mark_unchecked
 from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, select_weakest
-from dscheck.consistency.node_failures import CRASH_FREE
-from dscheck.consistency.verification import Verification
+from dscheck.consistency.verification import CRASH_FREE, Verification
 from dscheck.consistency.verify import verify
 from dscheck.histories.history import History
 from dscheck.histories.reading import read

@@ -24,7 +24,7 @@ from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.databases import DATABASES, list_names
+from dscheck.consistency.definitions.databases import DATABASES, list_names
 from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.levels import NAMES, resolve

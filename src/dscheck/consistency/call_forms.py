@@ -19,7 +19,7 @@ import numpy as np
 from dscheck._compat.aliases import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.excuses import EXCUSED
+from dscheck.consistency.caveats.excuses import EXCUSED
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.function_names import canonicalise_functions
 from dscheck.consistency.verification import Verification

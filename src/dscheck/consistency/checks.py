@@ -15,16 +15,18 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.clock_resolution import needs_real_time
+from dscheck.consistency.caveats.clock_resolution import needs_real_time
+from dscheck.consistency.caveats.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
+from dscheck.consistency.caveats.time_unit import undecided_if_unit_suspect
+from dscheck.consistency.definitions.implications import Implications, propagate_verdicts
+from dscheck.consistency.definitions.isolation_levels import LEVELS
+from dscheck.consistency.definitions.register_functions import CAS, READS, WRITES
 from dscheck.consistency.deliveries import check as deliveries
-from dscheck.consistency.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
-from dscheck.consistency.implications import Implications, propagate_verdicts
 from dscheck.consistency.interpretation import final_reads
 from dscheck.consistency.interpretation.delete_results import report_unused_results
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.isolation import check as isolation
-from dscheck.consistency.isolation.levels import LEVELS
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -45,9 +47,7 @@ from dscheck.consistency.linearizability.explanations import add_initial_value_a
 from dscheck.consistency.replication import availability
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions import check as sessions
-from dscheck.consistency.sessions.accesses import CAS, READS, WRITES
 from dscheck.consistency.sessions.sets import check as sets
-from dscheck.consistency.sessions.units import undecided_if_unit_suspect
 from dscheck.consistency.unknown_initial import search as unknown_initial
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own

@@ -5,6 +5,8 @@ from __future__ import annotations
 import numpy as np
 import numpy.typing as npt
 
+Rows = npt.NDArray[np.bool_]
+"""A set of rows, as a mask."""
 _Numbers = npt.NDArray[np.int64]
 
 

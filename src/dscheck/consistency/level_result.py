@@ -169,3 +169,29 @@ TRUNCATED_REASON: Final = "the rest of the history is missing"
 MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
 
 aliases.names(__name__, {"Judgement": "LevelResult"})
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The outcome of a check in which every read has a single source."""
+
+    anomalies: tuple[Anomaly, ...] = ()
+    """The level is violated if there are any."""
+    stop: str | None = None
+    """The limit that stopped the check: `time` or `memory`."""
+    doubt: str | None = None
+    """The reason why a finished check is inconclusive: some algorithms are incomplete."""
+    measures: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def verdict(self) -> Verdict:
+        if self.anomalies:
+            return Verdict.VIOLATED
+        return Verdict.UNDECIDED if self.stop or self.doubt else Verdict.HOLDS
+
+    @property
+    def reason(self) -> str:
+        """The reason for an undecided verdict; empty otherwise."""
+        if self.stop:
+            return f"stopped by the {self.stop} limit"
+        return self.doubt or ""

@@ -8,10 +8,10 @@ from typing import Final
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
-from dscheck.consistency import databases
+from dscheck.consistency.definitions import databases, isolation_levels
+from dscheck.consistency.definitions.implications import Implications, collect_implied, implies
 from dscheck.consistency.deliveries import check as deliveries
-from dscheck.consistency.implications import Implications, collect_implied, implies
-from dscheck.consistency.isolation import bank, levels, timestamps
+from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions import check as sessions
@@ -55,13 +55,13 @@ ALIASES: Final = {
 
 NAMES: Final[Mapping[Family, tuple[str, ...]]] = {
     Family.OBJECTS: linearizability.LEVELS,
-    Family.TRANSACTIONS: (*levels.LEVELS, *timestamps.LEVELS, *bank.BANK_LEVELS),
+    Family.TRANSACTIONS: (*isolation_levels.LEVELS, *timestamps.LEVELS, *bank.BANK_LEVELS),
     Family.SESSIONS: tuple(sessions.LEVELS),
     Family.DELIVERIES: deliveries.LEVELS,
     Family.REPLICATION: replication.LEVELS,
 }
 IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    **levels.IMPLICATIONS,
+    **isolation_levels.IMPLICATIONS,
     **timestamps.IMPLICATIONS,
     **sessions.IMPLICATIONS,
     **deliveries.IMPLICATIONS,
@@ -95,7 +95,7 @@ def resolve(name: str) -> tuple[str, Family]:
         return plain, Family.DELIVERIES
     if replication.is_supported(plain):
         return plain, Family.REPLICATION
-    if (level := levels.canonicalize(plain)) in levels.LEVELS:
+    if (level := isolation_levels.canonicalize(plain)) in isolation_levels.LEVELS:
         return level, Family.TRANSACTIONS
     if plain in (*timestamps.LEVELS, *bank.BANK_LEVELS):
         return plain, Family.TRANSACTIONS

@@ -5,13 +5,16 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Container, Iterable
-from decimal import Decimal
+from decimal import Decimal, InvalidOperation
 from fractions import Fraction
-from itertools import zip_longest
+from itertools import islice, zip_longest
 from typing import Any, Final
+
+import numpy as np
 
 from dscheck.common.formatting import plural, shorten
 from dscheck.histories.history import History, Operation
+from dscheck.specifications.equality import same
 from dscheck.specifications.meanings import list_names
 
 _CONTEXT_CHARS: Final = 8
@@ -20,6 +23,7 @@ _COMMON_WORD_COUNT: Final = 5
 """A word that occurs this often is too common to highlight."""
 _CHUNK: Final = re.compile(r"\S{1,40}\s*")
 """A word, or a part of a very long one."""
+_MAX_CITATION_CHARS: Final = 100
 _MAX_NAME_CHARS: Final = 40
 _VOID_FUNCTIONS: Final = list_names(lambda one: not (one.needs_argument or one.needs_result), synonyms=False)
 """Functions that need neither an argument nor a result."""
@@ -51,6 +55,19 @@ def format_transaction(history: History, row: int) -> str:
     return (
         f"{format_process(history.values.value(int(history.process[row])))} ({format_location(history, row)})"
     )
+
+
+def cite(history: History, row: int, expected: str = "") -> str:
+    """Format an operation for use in a sentence: process 3's `read -> 3` (line 12).
+
+    A long one is abridged to its start, its end, and the place where its result differs from `expected`.
+    """
+    operation = history.operation(row)
+    text, result = format_call(operation, result_marker="->"), format_value(operation.result)
+    begin = max(text.rfind(result), 0)
+    first, last = find_first_difference(result, expected) if expected else (0, 0)
+    short = abridge(text, _MAX_CITATION_CHARS, [(begin + first, begin + last)])
+    return f"{format_process(operation.process)}'s `{short}` ({format_location(history, row)})"
 
 
 def format_process(process: object) -> str:
@@ -150,3 +167,42 @@ def find_first_difference(text: str, other: str) -> Span:
         if word is None or other_word is None or word[0] != other_word[0]:
             return word.span() if word else (len(text), len(text))
     return (0, 0)
+
+
+_MAX_COMPARED_VALUES: Final = 10_000
+"""A sample is enough: a client that records one value as a string records all of them that way."""
+
+
+def explain_look_alike(history: History, value: Any) -> str:
+    """Return advice if a different value that prints like `value` was written; otherwise an empty string."""
+    appearance = _normalise(value)
+    if appearance is None:
+        return ""
+    written = history.argument if history.micro is None else history.micro.value
+    for code in islice(np.unique(written).tolist(), _MAX_COMPARED_VALUES):
+        other = history.values.value(code)
+        if _normalise(other) == appearance and not same(other, value):
+            location_note = ""
+            if history.micro is None:
+                location_note = f" ({format_location(history, int(np.argmax(history.argument == code)))})"
+            return (
+                f"{_format_with_type(other)} was written{location_note}, not {_format_with_type(value)}: "
+                "record both with the same type"
+            )
+    return ""
+
+
+def _normalise(value: Any) -> Decimal | str | None:
+    """Return a scalar without its quotes, as a number or a lower-case word; None for other values."""
+    if not isinstance(value, str | int | float | Decimal):
+        return None
+    text = str(value).strip().strip("\"'")
+    try:
+        return Decimal(text)
+    except InvalidOperation:
+        return text.lower()
+
+
+def _format_with_type(value: Any) -> str:
+    kind = "string" if isinstance(value, str) else "boolean" if isinstance(value, bool) else "number"
+    return f"the {kind} {format_value(value)}"

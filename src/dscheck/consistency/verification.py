@@ -9,21 +9,29 @@ from typing import Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account
+from dscheck.common.formatting import plural
 from dscheck.common.outcome import Outcome
 from dscheck.common.stored import VERIFICATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.common.version import version
-from dscheck.consistency import terminal
+from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.interpretation.passes import Decisions
-from dscheck.consistency.level_result import LevelResult, mark_unchecked, merge_accounts, undecided_if_holds
+from dscheck.consistency.level_result import (
+    Anomaly,
+    LevelResult,
+    Witness,
+    mark_unchecked,
+    merge_accounts,
+    undecided_if_holds,
+)
 from dscheck.consistency.levels import list_implied, resolve
-from dscheck.consistency.node_failures import CRASH_FREE, report_node_failures
-from dscheck.consistency.vacuity import build_account
+from dscheck.consistency.reports import terminal
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
 from dscheck.histories.files import describe_progress
 from dscheck.histories.history import History
+from dscheck.histories.metadata import NodeFailure
 
 SCHEMA: Final = VERIFICATION.schema
 """The version of the `to_json` format. A change that would mislead old readers gets a new number."""
@@ -152,7 +160,7 @@ class Verification(Outcome):
 
     def to_html(self) -> str:
         # imported lazily: most results are never rendered
-        from dscheck.consistency.pictures.page import render_page
+        from dscheck.consistency.reports.page import render_page
 
         return render_page(self)
 
@@ -224,3 +232,21 @@ def _encode_json(value: Any) -> Any:
     if isinstance(value, tuple):
         return [_encode_json(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value
+
+
+CRASH_FREE: Final = "crash-free"
+"""It is listed among the levels only if it is violated, and then always decides the verdict."""
+
+
+def report_node_failures(failures: Sequence[NodeFailure]) -> LevelResult:
+    first, *others = failures
+    log = [f"log: {line}" for line in first.log.splitlines()] or ["its log is empty"]
+    details = (*log, *(other.sentence for other in others))
+    witness = Witness(operations=(), sentence=first.sentence, details=details)
+    return LevelResult(
+        level=CRASH_FREE,
+        verdict=Verdict.VIOLATED,
+        covered=f"{plural(len(failures), 'node')} failed",
+        algorithm="supervision of the servers during the run",
+        anomalies=(Anomaly(name="node failure", everyday="crash", witness=witness, count=len(failures)),),
+    )

@@ -16,13 +16,14 @@ from dscheck.common.interrupts import interruptible, reraise_interrupt
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
-from dscheck.consistency import databases
-from dscheck.consistency.alternative_readings import clear_doubts
 from dscheck.consistency.call_forms import CallForm, check_in_form, detect_call_form
+from dscheck.consistency.caveats.alternative_readings import clear_doubts
+from dscheck.consistency.caveats.clock_resolution import qualify_by_resolution
+from dscheck.consistency.caveats.excuses import excuse_violations
+from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.checks import HistoryChecks
-from dscheck.consistency.clock_resolution import qualify_by_resolution
-from dscheck.consistency.excuses import excuse_violations
-from dscheck.consistency.implications import propagate_verdicts
+from dscheck.consistency.definitions import databases
+from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.interpretation.passes import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
@@ -35,11 +36,10 @@ from dscheck.consistency.levels import (
     select_weakest,
 )
 from dscheck.consistency.out_of_core.verify import verify_out_of_core
+from dscheck.consistency.reports.terminal import MEASURING_LEVELS
 from dscheck.consistency.request import Request
-from dscheck.consistency.terminal import MEASURING_LEVELS
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
-from dscheck.consistency.vacuity import build_account
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history

@@ -24,8 +24,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.deliveries.records import mark_log_operations, mark_polls
-from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
-from dscheck.consistency.sessions.findings import Finding
+from dscheck.consistency.level_result import MISSING_PARTS_REASON, Finding, LevelResult, undecided_if_violated
 from dscheck.histories.history import History
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 

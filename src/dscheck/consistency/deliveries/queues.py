@@ -12,11 +12,8 @@ import numpy as np
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.interpretation.initial_values import add_initial_puts
-from dscheck.consistency.level_result import Anomaly, Witness
-from dscheck.consistency.linearizability.near_linear.datatype import cite
-from dscheck.consistency.look_alikes import explain_look_alike
-from dscheck.consistency.operation_formatting import format_value
-from dscheck.consistency.sessions.findings import Finding
+from dscheck.consistency.level_result import Anomaly, Finding, Witness
+from dscheck.consistency.operation_formatting import cite, explain_look_alike, format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.meanings import PUTS_AND_TAKES

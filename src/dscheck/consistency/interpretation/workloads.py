@@ -8,7 +8,7 @@ from typing import Final
 from dscheck.common.account import Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.consistency.isolation import levels as isolation
+from dscheck.consistency.definitions import isolation_levels
 from dscheck.histories.history import History
 
 _MAELSTROM_LEVELS: Final = {
@@ -65,9 +65,9 @@ def choose_levels(history: History) -> tuple[tuple[str, ...], tuple[Guess, ...]]
 def _translate_models(history: History, models: object) -> tuple[str, ...]:
     """Return the isolation levels for Elle's comma-separated consistency models."""
     names = str(models or "strict-serializable").lower().replace(",", " ").split()
-    levels = tuple(isolation.canonicalize(_ELLE_NAMES.get(name, name)) for name in names)
+    levels = tuple(isolation_levels.canonicalize(_ELLE_NAMES.get(name, name)) for name in names)
     for name, level in zip(names, levels, strict=True):
-        if level not in isolation.LEVELS:
+        if level not in isolation_levels.LEVELS:
             raise DscheckError(
                 f"{history.name} was run with --consistency-models {name}, which dscheck does not check: "
                 f"choose a level with {format_option('consistency')}"

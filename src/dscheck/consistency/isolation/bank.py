@@ -20,7 +20,7 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.isolation.levels import LEVELS
+from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.level_result import (
     Anomaly,
     LevelResult,

@@ -10,12 +10,12 @@ from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.implications import implies
+from dscheck.consistency.definitions.implications import implies
+from dscheck.consistency.definitions.isolation_levels import IMPLICATIONS, ITEM_BASES, LEVELS, canonicalize
 from dscheck.consistency.isolation import bank, initial_elements, mixed_objects, timestamps
 from dscheck.consistency.isolation.dependency_graph import STOP_REASONS, DependencyGraph
 from dscheck.consistency.isolation.explanations import EdgeExplainer
 from dscheck.consistency.isolation.failed_writes import FailedWrites
-from dscheck.consistency.isolation.levels import IMPLICATIONS, ITEM_BASES, LEVELS, canonicalize
 from dscheck.consistency.isolation.registers import unordered
 from dscheck.consistency.isolation.registers.facts import TransactionFacts, extract_facts
 from dscheck.consistency.isolation.registers.sets_and_predicates import ReducedHistory, reduce_to_registers

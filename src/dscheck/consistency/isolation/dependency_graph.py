@@ -11,9 +11,9 @@ from dscheck import _engine
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import LEVELS, Pattern
 from dscheck.consistency.isolation import anomalies
 from dscheck.consistency.isolation.explanations import EdgeExplainer
-from dscheck.consistency.isolation.levels import LEVELS, Pattern
 from dscheck.consistency.isolation.transactions import count_reads
 from dscheck.consistency.level_result import INTERRUPT_REASON, Anomaly, LevelResult, append_doubts
 from dscheck.histories.history import History

@@ -6,20 +6,44 @@ the check, as if each list or set had started empty. Adding one to a set again h
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.isolation.aliased_values import AliasedValues
 from dscheck.consistency.isolation.anomalies import DIRECT_ANOMALY_NAMES
 from dscheck.consistency.isolation.explanations import format_excerpt
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import OK, READ, History
-from dscheck.histories.values import NIL
+from dscheck.histories.values import COMPOUND, LIST, NIL, Values
+
+
+@dataclass(slots=True)
+class AliasedValues(Values):
+    """Values in which some codes are displayed as the value of another code."""
+
+    originals: dict[int, int] = field(default_factory=dict)
+
+    @classmethod
+    def copy_from(cls, values: Values) -> AliasedValues:
+        """Return an extensible copy of the values."""
+        return cls(values.atoms, values.kinds[:], values.offsets[:], values.items[:])
+
+    def value(self, code: int) -> object:
+        return Values.value(self, self.originals.get(code, code))
+
+    def add_list(self, original: int, items: Iterable[int]) -> int:
+        """Add a list of these items that is displayed as the value `original`, and return its code."""
+        code = COMPOUND + len(self.kinds)
+        self.kinds.append(LIST)
+        self.items.extend(items)
+        self.offsets.append(len(self.items))
+        self.originals[code] = original
+        return code
 
 
 def encode_initial_elements(history: History) -> tuple[int, ...]:

@@ -16,8 +16,8 @@ import numpy.typing as npt
 
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.implications import collect_implied, propagate_verdicts
-from dscheck.consistency.isolation.levels import IMPLICATIONS
+from dscheck.consistency.definitions.implications import collect_implied, propagate_verdicts
+from dscheck.consistency.definitions.isolation_levels import IMPLICATIONS
 from dscheck.consistency.isolation.transactions import (
     LIST_KINDS,
     REGISTER_KINDS,

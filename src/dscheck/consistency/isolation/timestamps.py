@@ -21,7 +21,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.isolation.levels import get_level_name
+from dscheck.consistency.definitions.isolation_levels import get_level_name
 from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import APPEND, FAIL, MICRO_KINDS, NEVER, READ, WRITE, History

@@ -33,10 +33,9 @@ from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
 from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
-from dscheck.consistency.linearizability import positions, realtime, sequential
+from dscheck.consistency.linearizability import positions, prelude, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
-from dscheck.consistency.unknown_initial import prelude
 from dscheck.histories.history import History
 from dscheck.specifications.counter import Counter
 from dscheck.specifications.lock import ReentrantLock

@@ -12,10 +12,10 @@ import numpy.typing as npt
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
-from dscheck.consistency.linearizability.near_linear.datatype import cite
-from dscheck.consistency.look_alikes import explain_look_alike
 from dscheck.consistency.operation_formatting import (
     abridge,
+    cite,
+    explain_look_alike,
     find_first_difference,
     format_location,
     format_process,

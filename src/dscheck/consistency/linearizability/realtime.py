@@ -20,10 +20,10 @@ from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelRes
 from dscheck.consistency.linearizability import explanations, positions, witness
 from dscheck.consistency.linearizability.near_linear import dispatch
 from dscheck.consistency.linearizability.near_linear import witness as shrinking
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult, cite
+from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
-from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import FAIL, History
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.key_value import KeyValue

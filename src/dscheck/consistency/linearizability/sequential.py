@@ -14,11 +14,10 @@ from dscheck.common.minimization import minimize
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
 from dscheck.consistency.linearizability import realtime
-from dscheck.consistency.linearizability.near_linear.datatype import cite
 from dscheck.consistency.linearizability.near_linear.witness import add_writers
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
-from dscheck.consistency.operation_formatting import abridge
+from dscheck.consistency.operation_formatting import abridge, cite
 from dscheck.histories.history import FAIL, OK, History
 
 _WITNESS_SECONDS: Final = 2.0

@@ -20,8 +20,9 @@ from dscheck.common.limits import Budget, Limits, enforce_limits
 from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
-from dscheck.consistency import databases
-from dscheck.consistency.clock_resolution import Resolution
+from dscheck.consistency.caveats.clock_resolution import Resolution
+from dscheck.consistency.caveats.vacuity import Activity, build_account
+from dscheck.consistency.definitions import databases
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -35,7 +36,6 @@ from dscheck.consistency.out_of_core.plan import IN_MEMORY_ADVICE, LEVEL, Partit
 from dscheck.consistency.out_of_core.worker import PartitionResult, PartitionTask, check_partition
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
-from dscheck.consistency.vacuity import Activity, build_account
 from dscheck.consistency.verification import Verification, build_unread
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.history import History

@@ -12,15 +12,16 @@ from dscheck.common.account import Account
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import OptionFormatter, format_keyword, use_formatter
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.alternative_readings import clear_doubts
 from dscheck.consistency.call_forms import CallForm, detect_call_form
-from dscheck.consistency.clock_resolution import Resolution, measure_resolution
-from dscheck.consistency.excuses import excuse_violations
+from dscheck.consistency.caveats.alternative_readings import clear_doubts
+from dscheck.consistency.caveats.clock_resolution import Resolution, measure_resolution
+from dscheck.consistency.caveats.excuses import excuse_violations
+from dscheck.consistency.caveats.vacuity import Activity, count_outcomes, measure_activity, measure_cut
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
 from dscheck.consistency.linearizability.check import check_interpreted, evict_table
-from dscheck.consistency.linearizability.near_linear.datatype import cite
 from dscheck.consistency.linearizability.positions import break_ties
+from dscheck.consistency.operation_formatting import cite
 from dscheck.consistency.out_of_core.plan import (
     ALL_ARGUMENTS,
     IN_MEMORY_ADVICE,
@@ -31,7 +32,6 @@ from dscheck.consistency.out_of_core.plan import (
 )
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
-from dscheck.consistency.vacuity import Activity, count_outcomes, measure_activity, measure_cut
 from dscheck.histories.formats.maelstrom import infer_workload
 from dscheck.histories.history import History
 from dscheck.histories.partitioning import Partition

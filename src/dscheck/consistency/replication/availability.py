@@ -9,8 +9,7 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
-from dscheck.consistency.level_result import Anomaly, Witness
-from dscheck.consistency.sessions.findings import Finding
+from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.histories.history import OK, History
 
 LEVEL: Final = "available"

@@ -19,10 +19,9 @@ from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
-from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
+from dscheck.consistency.level_result import MISSING_PARTS_REASON, Finding, LevelResult, undecided_if_violated
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.replication import availability, counters, sets
-from dscheck.consistency.sessions.findings import Finding
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS
 

@@ -12,10 +12,9 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
-from dscheck.consistency.level_result import Anomaly, Witness
+from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
 from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads
-from dscheck.consistency.sessions.findings import Finding
 from dscheck.histories.history import FAIL, History
 from dscheck.specifications.numbers import is_number
 

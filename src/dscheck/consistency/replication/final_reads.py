@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from dscheck.consistency.vacuity import Rows
+from dscheck.consistency.groups import Rows
 from dscheck.histories.history import FAIL, OK, History
 
 NO_FINAL_READ: Final = "no process ended with a successful read after the last update"

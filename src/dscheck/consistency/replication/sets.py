@@ -12,11 +12,10 @@ from typing import NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
-from dscheck.consistency.level_result import Anomaly, Witness
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import format_location, format_transaction, format_value
 from dscheck.consistency.replication.final_reads import NO_FINAL_READ, list_final_reads, list_marked
-from dscheck.consistency.sessions.findings import Finding
-from dscheck.consistency.vacuity import Rows
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, MAP, NIL
 

@@ -21,20 +21,13 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
+from dscheck.consistency.definitions.register_functions import CAS, READS, TRANSACTIONS, WRITES
 from dscheck.consistency.interpretation.initial_values import strip_initial_elements
-from dscheck.histories.history import APPEND, DELETE, FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, WRITE, History
+from dscheck.histories.history import APPEND, DELETE, FAIL, INFO, NEVER, OK, READ, WRITE, History
 from dscheck.histories.values import COMPOUND, LIST, NIL
-from dscheck.specifications.meanings import declared_functions
 
 IntArray = npt.NDArray[np.int64]
 
-_FUNCTIONS: Final = (*declared_functions("register").values(), *declared_functions("kv").values())
-CAS: Final = "cas"
-READS: Final = frozenset({MICRO_KINDS[READ], *(one.name for one in _FUNCTIONS if one.is_read_only)})
-"""Names of the functions that read one key."""
-WRITES: Final = frozenset({MICRO_KINDS[WRITE], *(one.name for one in _FUNCTIONS)} - READS - {CAS})
-"""Names of the functions that write one key."""
-TRANSACTIONS: Final = frozenset({"txn", "transaction", "t"})
 
 # Flags of an access; they must match the engine's.
 PENDING: Final = 1

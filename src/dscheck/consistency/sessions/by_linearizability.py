@@ -12,13 +12,13 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.implications import Implications, implies, propagate_verdicts
+from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.definitions.implications import Implications, implies, propagate_verdicts
 from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import realtime
 from dscheck.consistency.linearizability.check import get_table
 from dscheck.consistency.linearizability.positions import validate_positions
-from dscheck.consistency.sessions.parameters import BoundedLevel
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History
 

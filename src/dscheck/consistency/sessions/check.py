@@ -12,32 +12,32 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions import bounds
+from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     TIME_LIMIT_REASON,
     Anomaly,
+    Finding,
     LevelResult,
     describe_abort,
     mark_unchecked,
 )
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.linearizability.explanations import suggest_cause
-from dscheck.consistency.sessions import (
+from dscheck.consistency.sessions import by_linearizability
+from dscheck.consistency.sessions.explanations import AccessExplainer
+from dscheck.consistency.sessions.registers import (
     bounded_staleness,
-    by_linearizability,
     causal_consistency,
     consistent_prefix,
     contradictions,
     convergence,
     guarantees,
-    one_execution,
-    parameters,
+    presets,
 )
-from dscheck.consistency.sessions.explanations import AccessExplainer
-from dscheck.consistency.sessions.findings import Finding
-from dscheck.consistency.sessions.parameters import BoundedLevel
-from dscheck.consistency.sessions.presets import COSMOS, expand_preset
-from dscheck.consistency.sessions.uncertain_reads import PossibleWorlds
+from dscheck.consistency.sessions.registers.presets import COSMOS, expand_preset
+from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorlds
 from dscheck.histories.history import History
 
 _REPLICATION_LEVELS: Final = ("bounded-staleness", "consistent-prefix", "eventual")
@@ -89,7 +89,7 @@ def check(
     """
     budget = Budget(limits or Limits())
     names = DEFAULT_LEVELS if levels is None else levels
-    requested = [parameters.parse(name) for name in names]
+    requested = [bounds.parse(name) for name in names]
     needed = dict.fromkeys(part for level in requested for part in _list_required_checks(level))
     checkers = {level: _select_checker(level) for level in needed}
     worlds: PossibleWorlds | None = None
@@ -120,12 +120,12 @@ def check(
 
 def is_supported(name: str) -> bool:
     """Whether `check` supports this level, ignoring any bounds."""
-    return parameters.parse_name(name) in LEVELS
+    return bounds.parse_name(name) in LEVELS
 
 
 def canonicalize(name: str) -> str:
     """Return the name that a level has in results. Raise DscheckError for invalid bounds."""
-    return str(parameters.parse(name))
+    return str(bounds.parse(name))
 
 
 def _list_required_checks(level: BoundedLevel) -> tuple[BoundedLevel, ...]:
@@ -172,8 +172,8 @@ def _select_checker(level: BoundedLevel) -> _Checker:
         return _Checker(consistent_prefix.ALGORITHM, consistent_prefix.check_level, True)
     if name in COSMOS:
         return _Checker(
-            one_execution.ALGORITHM,
-            lambda engine_accesses, explainer, limits: one_execution.check_level(
+            presets.ALGORITHM,
+            lambda engine_accesses, explainer, limits: presets.check_level(
                 engine_accesses, explainer, level, limits
             ),
             True,

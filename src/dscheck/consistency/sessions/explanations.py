@@ -11,13 +11,7 @@ import numpy as np
 from dscheck.common.formatting import join_with_and
 from dscheck.consistency.level_result import Edge, Witness
 from dscheck.consistency.operation_formatting import abridge, format_location, format_value
-from dscheck.consistency.sessions.accesses import (
-    CHAINED,
-    DIFFERS,
-    NO_ACCESS,
-    PENDING,
-    SessionAccesses,
-)
+from dscheck.consistency.sessions.accesses import CHAINED, DIFFERS, NO_ACCESS, PENDING, SessionAccesses
 from dscheck.histories.history import History
 
 _MAX_VALUE_CHARS: Final = 100

@@ -10,7 +10,7 @@ from dscheck.common.option_names import format_option
 from dscheck.consistency.interpretation.initial_values import supports_unknown_initial
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult
-from dscheck.consistency.unknown_initial import prelude
+from dscheck.consistency.linearizability import prelude
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Registers, list_observed
 from dscheck.histories.history import APPEND, History, select_rows

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from dscheck.consistency.isolation.aliased_values import AliasedValues
+from dscheck.consistency.isolation.initial_elements import AliasedValues
 from dscheck.consistency.unknown_initial.registers import list_observed
 from dscheck.histories.history import APPEND, FAIL, NEVER, OK, READ, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL

@@ -15,10 +15,9 @@ from itertools import chain
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from dscheck.consistency.excuses import Check, excuse, select_violated
-from dscheck.consistency.groups import number_groups, reduce_groups
+from dscheck.consistency.caveats.excuses import Check, excuse, select_violated
+from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import Family
@@ -29,7 +28,6 @@ from dscheck.histories.history import NEVER, OK, History
 from dscheck.histories.unused_columns.ties import forget_outcomes
 from dscheck.histories.values import NIL
 
-_Rows = npt.NDArray[np.bool_]
 _CAUSE: Final = "a write that began before the log or ended after it; to decide it, use a longer log"
 _ATOMIC_LEVELS: Final = ("linearizable", "strict-serializable")
 """At these levels, the effects of all calls that have ended amount to one initial value for each key."""
@@ -60,7 +58,7 @@ def excuse_missing_writes(
     return [confirm(result) if result.level in violated else result for result in results]
 
 
-def _mark_ends(history: History) -> tuple[_Rows, _Rows, _Rows]:
+def _mark_ends(history: History) -> tuple[Rows, Rows, Rows]:
     """Return three masks of calls.
 
     They are those that may precede a missing call, those of them that end before all others begin, and those
@@ -82,7 +80,7 @@ def _mark_ends(history: History) -> tuple[_Rows, _Rows, _Rows]:
     return early, early & (history.returned < history.invoked[~early].min()), late
 
 
-def _mark_new_results(history: History, late: _Rows) -> _Rows:
+def _mark_new_results(history: History, late: Rows) -> Rows:
     """Mark the late calls that observe what no call wrote, and no earlier one observed."""
     seen, written = list_observed(history), list_written(history)
     if history.micro is None:  # also the results of other calls than reads, such as `contains`
@@ -100,7 +98,7 @@ def _mark_new_results(history: History, late: _Rows) -> _Rows:
     return np.isin(np.arange(len(history)), seen.row[is_new])
 
 
-def _mark_reads_of_old_versions(state: Interpretation) -> _Rows:
+def _mark_reads_of_old_versions(state: Interpretation) -> Rows:
     """Mark the reads of what the log never wrote, on the keys where those reads disagree."""
     history = state.history
     marked = np.zeros(len(history), np.bool_)

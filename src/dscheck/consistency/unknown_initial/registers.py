@@ -7,19 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
 from dscheck.consistency.groups import number_groups, reduce_groups
-from dscheck.consistency.sessions.accesses import CAS, READS, WRITES
-from dscheck.consistency.unknown_initial.witnesses import UNSEEN
+from dscheck.consistency.linearizability.prelude import UNSEEN
 from dscheck.histories.history import DELETE, FAIL, NEVER, OK, READ, WRITE, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.key_value import describes_key
 
-OVERWRITES: Final = WRITES - {"append"}
 """The functions that leave a register with their argument, which is nil for a delete."""
 
 

@@ -15,15 +15,15 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.implications import implies
+from dscheck.consistency.definitions.implications import implies
+from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, mark_unchecked, undecided_if_violated
 from dscheck.consistency.levels import IMPLICATIONS, Family
+from dscheck.consistency.linearizability.prelude import UNSEEN, conclude
 from dscheck.consistency.operation_formatting import format_value
-from dscheck.consistency.sessions.accesses import READS
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Registers, can_rename, list_observed
-from dscheck.consistency.unknown_initial.witnesses import UNSEEN, conclude
 from dscheck.histories.history import (
     APPEND,
     OK,

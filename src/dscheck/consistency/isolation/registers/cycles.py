@@ -11,8 +11,8 @@ from typing import Final
 
 from dscheck import _engine
 from dscheck.common.formatting import join_with_and
-from dscheck.consistency.implications import collect_implied
-from dscheck.consistency.isolation.levels import (
+from dscheck.consistency.definitions.implications import collect_implied
+from dscheck.consistency.definitions.isolation_levels import (
     IMPLICATIONS,
     LEVELS,
     Level,

@@ -15,8 +15,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.consistency.isolation.transactions import count_reads
 from dscheck.consistency.level_result import Anomaly, Witness
-from dscheck.consistency.look_alikes import explain_look_alike
-from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.consistency.operation_formatting import explain_look_alike, format_transaction, format_value
 from dscheck.histories.history import MICRO_KINDS, OK, READ, WRITE, History
 from dscheck.histories.values import NIL
 

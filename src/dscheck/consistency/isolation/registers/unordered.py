@@ -18,7 +18,7 @@ from dscheck import _engine
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.isolation.levels import LEVELS, Level, canonicalize
+from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, canonicalize
 from dscheck.consistency.isolation.registers.cycles import (
     build_anomaly_from_cases,
     build_unexplained_anomaly,

@@ -5,14 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dscheck.common.formatting import shorten
-from dscheck.consistency.linearizability.near_linear.datatype import (
-    OBSERVES,
-    PUTS,
-    TAKES,
-    DatatypeRules,
-    cite,
-)
-from dscheck.consistency.operation_formatting import format_location, format_value
+from dscheck.consistency.linearizability.near_linear.datatype import OBSERVES, PUTS, TAKES, DatatypeRules
+from dscheck.consistency.operation_formatting import cite, format_location, format_value
 from dscheck.histories.history import History
 
 

@@ -11,12 +11,7 @@ import numpy as np
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.operation_formatting import (
-    abridge,
-    find_first_difference,
-    format_call,
-    format_location,
-    format_process,
-    format_value,
+    cite,
 )
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import Codes
@@ -28,7 +23,6 @@ TAKES: Final = 2
 SWAPS: Final = 3
 SCANS: Final = 4
 
-_MAX_CITATION_CHARS: Final = 100
 
 Explainer = Callable[[History, Sequence[int]], str]
 """Builds one sentence about some rows of a history."""
@@ -120,16 +114,3 @@ def check_each_key(
         )
         results.append(violated)
     return results
-
-
-def cite(history: History, row: int, expected: str = "") -> str:
-    """Format an operation for use in a sentence: process 3's `read -> 3` (line 12).
-
-    A long one is abridged to its start, its end, and the place where its result differs from `expected`.
-    """
-    operation = history.operation(row)
-    text, result = format_call(operation, result_marker="->"), format_value(operation.result)
-    begin = max(text.rfind(result), 0)
-    first, last = find_first_difference(result, expected) if expected else (0, 0)
-    short = abridge(text, _MAX_CITATION_CHARS, [(begin + first, begin + last)])
-    return f"{format_process(operation.process)}'s `{short}` ({format_location(history, row)})"

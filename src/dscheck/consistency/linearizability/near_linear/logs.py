@@ -11,8 +11,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation, cite
-from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation
+from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL
 

@@ -13,7 +13,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 from itertools import accumulate, chain
 
-from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation, cite
+from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation
+from dscheck.consistency.operation_formatting import cite
 from dscheck.histories.history import NEVER, OK, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.numbers import (

@@ -4,14 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dscheck.consistency.linearizability.near_linear.datatype import (
-    OBSERVES,
-    PUTS,
-    SWAPS,
-    DatatypeRules,
-    cite,
-)
-from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.linearizability.near_linear.datatype import OBSERVES, PUTS, SWAPS, DatatypeRules
+from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL
 

@@ -12,9 +12,8 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     SCANS,
     TAKES,
     DatatypeRules,
-    cite,
 )
-from dscheck.consistency.operation_formatting import format_location, format_process, format_value
+from dscheck.consistency.operation_formatting import cite, format_location, format_process, format_value
 from dscheck.histories.history import History
 
 

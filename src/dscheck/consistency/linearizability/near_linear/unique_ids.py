@@ -9,8 +9,8 @@ import numpy as np
 
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult, cite
-from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
+from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import FAIL, NEVER, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
 from dscheck.specifications.numbers import exact, is_number, to_number

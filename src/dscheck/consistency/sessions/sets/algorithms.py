@@ -13,13 +13,12 @@ import numpy as np
 
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget
-from dscheck.consistency.level_result import Anomaly, Witness
+from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
+from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.sessions.explanations import describe_cycle_of_rows
-from dscheck.consistency.sessions.findings import Finding
 from dscheck.consistency.sessions.intervals import AccessTimes
-from dscheck.consistency.sessions.parameters import BoundedLevel, format_span
-from dscheck.consistency.sessions.sets import convergence, prefix
+from dscheck.consistency.sessions.sets import convergence
 from dscheck.consistency.sessions.sets.chains import Chain, build_chains
 from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead
 from dscheck.consistency.sessions.sets.explanations import SetFormatter
@@ -146,12 +145,12 @@ def _check_prefix(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Find
     if necessary.anomalies:
         return necessary
     chains = [chain for chain in sets.chains if isinstance(chain, Chain)]
-    if cycle := prefix.find_cycle(sets.changes, chains, choose=False):
+    if cycle := chains.find_cycle(sets.changes, chains, choose=False):
         sentence = describe_cycle_of_rows(sets.changes.history, cycle)
         witness = Witness(operations=tuple(sorted(set(cycle))), sentence=sentence)
         everyday = "additions were seen out of order"
         return Finding((sets.build_anomaly(f"not {level.name}", everyday, cycle[0], witness),))
-    if prefix.find_cycle(sets.changes, chains, choose=True):
+    if chains.find_cycle(sets.changes, chains, choose=True):
         return Finding(doubt="the verdict depends on which of several additions of one element came first")
     return Finding()
 

@@ -11,7 +11,9 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.implications import Implications
+from dscheck.consistency.definitions import bounds
+from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.definitions.implications import Implications
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
@@ -23,8 +25,7 @@ from dscheck.consistency.level_result import (
     mark_unchecked,
     merge_accounts,
 )
-from dscheck.consistency.sessions import by_linearizability, parameters
-from dscheck.consistency.sessions.parameters import BoundedLevel
+from dscheck.consistency.sessions import by_linearizability
 from dscheck.consistency.sessions.sets.algorithms import CHECKERS, SetHistory, TooLargeError
 from dscheck.consistency.sessions.sets.visibility import GUARANTEES_BY_LEVEL
 from dscheck.histories.history import History
@@ -69,7 +70,7 @@ def _check_levels(
     history: History, levels: Sequence[str], implications: Implications, budget: Budget
 ) -> list[LevelResult]:
     """Check the levels with the results taken at face value."""
-    requested = [_validate_level(parameters.parse(name)) for name in levels]
+    requested = [_validate_level(bounds.parse(name)) for name in levels]
     results: dict[BoundedLevel, LevelResult] = {}
     abort_reason = size_error = ""
     try:

@@ -7,8 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from dscheck.consistency.sessions.sets.bits import pack_bits
-from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead
+from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead, pack_bits
 from dscheck.histories.history import INFO, NEVER, OK
 
 

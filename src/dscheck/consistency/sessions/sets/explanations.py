@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from dscheck.consistency.definitions.bounds import format_span
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.operation_formatting import format_location, format_process, format_value
-from dscheck.consistency.sessions.parameters import format_span
-from dscheck.consistency.sessions.sets.bits import find_lowest_bit
-from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead
+from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead, find_lowest_bit
 from dscheck.consistency.sessions.sets.staleness import Inversion
 
 

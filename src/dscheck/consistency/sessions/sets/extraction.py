@@ -11,16 +11,16 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator
-from functools import cache
+from functools import cache, cached_property
 from itertools import pairwise
 
 import numpy as np
 
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.sessions.sets.bits import pack_bits
-from dscheck.consistency.sessions.sets.changes import IntArray, Observation, SetChanges, SetRead
-from dscheck.consistency.sessions.sets.contents import ReadDecoder
+from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.sessions.sets.changes import IntArray, Observation, SetChanges, SetRead, pack_bits
 from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.values import ATOM, COMPOUND, MAP, NIL
 
 _FUNCTIONS = ("add", "remove", "contains", "read")
 
@@ -101,3 +101,140 @@ def _validate_functions(history: History) -> None:
             f"{history.name}: session guarantees and staleness of sets do not apply to {unsupported}. "
             f"Supported operations: {', '.join(_FUNCTIONS)}"
         )
+
+
+class ReadDecoder:
+    """Decodes the results of the reads of one set."""
+
+    def __init__(self, changes: SetChanges, key: int) -> None:
+        history = changes.history
+        initial = changes.initial
+        removals = changes.removals.get(key, {})
+        removed = frozenset(removals)
+        elements = changes.elements.get(key, {})
+        self._history, self._key, self._count = history, key, changes.bit_count
+        self._initial, self._elements, self._session_of = initial, elements, changes.session_of
+        self._removals, self._permanent_initial = removals, initial - removed
+        self._codes = np.array(sorted(elements.keys() | initial), np.int64)
+        bits: list[int] = []
+        element_indices: list[int] = []
+        for index, code in enumerate(self._codes.tolist()):
+            if code not in initial:
+                bits += elements[code]
+                element_indices += [index] * len(elements[code])
+        self._bits, self._element_index = np.array(bits, np.int64), np.array(element_indices, np.int64)
+        self._marks_presence = np.append(np.diff(self._element_index) != 0, True)[: len(bits)]
+        """Whether each bit is the last of its element, which stands for the element's presence."""
+        self._is_permanent = ~np.isin(self._codes, [*removed])[self._element_index]
+        removal_pairs = [
+            (index, bit) for index, code in enumerate(self._codes.tolist()) for bit in removals.get(code, ())
+        ]
+        self._removed_element, self._removal_bits = np.array(removal_pairs, np.int64).reshape(-1, 2).T
+        """The element index and the bit of each removal."""
+        self._removable_initial = [
+            (index, tuple(removals[code]))
+            for index, code in enumerate(self._codes.tolist())
+            if code in initial and code in removals
+        ]
+        """The index and the removals of each initial element that has any."""
+
+    def decode_full_read(self, result: int) -> Observation:
+        """Decode a read of the whole set. Raise DscheckError if the result is not a collection."""
+        items = self._decode_elements(result)
+        indices = np.searchsorted(self._codes, items)
+        is_known = np.append(self._codes, NIL)[indices] == items
+        has_element = np.zeros(len(self._codes), np.bool_)
+        has_element[indices[is_known]] = True
+        has_bit = has_element[self._element_index]
+        visible = self._bits[has_bit & self._marks_presence]
+        certain = visible[visible < len(self._session_of)]
+        sessions = self._session_of[certain]
+        order = np.lexsort((certain, sessions))
+        is_last = np.append(np.diff(sessions[order]) != 0, True)[: len(certain)]
+        return Observation(
+            visible=pack_bits(visible, self._count),
+            missing=pack_bits(self._bits[~has_bit & self._is_permanent], self._count),
+            maybe_removed=pack_bits(self._bits[~has_bit & ~self._is_permanent], self._count),
+            unseen_removals=pack_bits(self._removal_bits[has_element[self._removed_element]], self._count),
+            last_per_session=tuple(certain[order][is_last].tolist()),
+            alternatives=(
+                *self._list_alternatives(self._codes[has_element], len(certain) < len(visible)),
+                *(removals for index, removals in self._removable_initial if not has_element[index]),
+            ),
+            impossibility=self._explain_impossibility(items, items[~is_known]),
+        )
+
+    def decode_membership(self, element: int, *, is_present: bool) -> Observation:
+        """Decode a result that shows whether one element was present."""
+        bits, removals = self._elements.get(element, []), self._removals.get(element, [])
+        removal_bits = sum(1 << bit for bit in removals)
+        if element in self._initial:
+            is_lost = not is_present and element in self._permanent_initial
+            if is_present or is_lost:
+                return Observation(
+                    unseen_removals=removal_bits,
+                    impossibility=f"without {self._format_element(element)}, {_INITIAL_ELEMENT_NOTE}"
+                    if is_lost
+                    else "",
+                )
+            return Observation(alternatives=(tuple(removals),))
+        if not is_present:
+            addition_bits = sum(1 << bit for bit in bits)
+            return (
+                Observation(maybe_removed=addition_bits) if removals else Observation(missing=addition_bits)
+            )
+        additions = tuple(bit for bit in bits if bit < len(self._session_of))
+        if not additions:
+            reason = self._explain_unknown_element(element)
+            return Observation(impossibility=f"with {self._format_element(element)}, {reason}")
+        if len(additions) == 1:
+            return Observation(1 << additions[0], unseen_removals=removal_bits, last_per_session=additions)
+        return Observation(1 << bits[-1], unseen_removals=removal_bits, alternatives=(additions,))
+
+    def _decode_elements(self, result: int) -> IntArray:
+        values = self._history.values
+        if result == NIL:
+            return np.zeros(0, np.int64)
+        if not COMPOUND <= result < ATOM or values.kinds[result - COMPOUND] == MAP:
+            text = format_value(values.value(result))
+            raise DscheckError(
+                f"{self._history.name}: a read of a set must return its elements, but one returned {text}"
+            )
+        return np.array(values.item_codes(result), np.int64)
+
+    def _list_alternatives(self, codes: IntArray, has_repeated: bool) -> tuple[tuple[int, ...], ...]:
+        """Return the additions of each of these elements that was added several times."""
+        if not has_repeated:
+            return ()
+        repeated = (self._elements[code] for code in codes.tolist() if code in self._repeated_elements)
+        return tuple(tuple(bits[:-1]) for bits in repeated)
+
+    @cached_property
+    def _repeated_elements(self) -> frozenset[int]:
+        """The non-initial elements that several operations added."""
+        added = self._elements.items()
+        return frozenset(code for code, bits in added if len(bits) > 1 and code not in self._initial)
+
+    def _explain_impossibility(self, items: IntArray, unknown: IntArray) -> str:
+        """Explain why no state of the set has exactly these elements; return "" if one may."""
+        if len(unknown):
+            element = int(unknown[0])
+            return f"with {self._format_element(element)}, {self._explain_unknown_element(element)}"
+        if lost := self._permanent_initial.difference(items.tolist()) if self._permanent_initial else ():
+            return f"without {self._format_element(min(lost))}, {_INITIAL_ELEMENT_NOTE}"
+        codes, times = np.unique(items, return_counts=True)
+        twice = codes[times > 1]
+        return f"with {self._format_element(int(twice[0]))} twice" if len(twice) else ""
+
+    def _explain_unknown_element(self, element: int) -> str:
+        history = self._history
+        failed = history.calls("add") & (history.outcome == FAIL) & (history.key == self._key)
+        if bool((history.argument[failed] == element).any()):
+            return "whose addition failed"
+        return "which was never added"
+
+    def _format_element(self, element: int) -> str:
+        return format_value(self._history.values.value(element))
+
+
+_INITIAL_ELEMENT_NOTE = "which is an initial element"

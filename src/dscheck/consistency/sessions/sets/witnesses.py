@@ -8,8 +8,7 @@ from functools import cached_property
 from itertools import pairwise
 
 from dscheck.consistency.level_result import Edge, Witness
-from dscheck.consistency.sessions.sets.bits import find_lowest_bit
-from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead
+from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead, find_lowest_bit
 from dscheck.consistency.sessions.sets.explanations import SetFormatter
 from dscheck.consistency.sessions.sets.visibility import Guarantees, Violation
 

@@ -1,0 +1,1 @@
+"""Reasons to distrust a checker's result, which may make it undecided."""

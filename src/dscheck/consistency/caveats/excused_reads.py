@@ -1,0 +1,128 @@
+"""Removal of the reads that an operation with unknown steps could explain, in a transactional history.
+
+An unfinished transaction is assumed to follow the workload: where no value is written twice, it writes new
+values only, and it deletes or increments only where others do. An unknown function may have done anything.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.consistency.definitions.register_functions import READS
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.isolation.transactions import LIST_KINDS, require_micro_operations
+from dscheck.histories.history import (
+    ADD,
+    APPEND,
+    DELETE,
+    FAIL,
+    INCREMENT,
+    OK,
+    READ,
+    SCAN,
+    WRITE,
+    History,
+)
+from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
+
+
+def drop_excused_reads(history: History, blank: Rows, unknown: Rows) -> History:
+    """Return the history without the reads that these rows could explain; the same object if there are none.
+
+    A violation in the result is real whatever those rows did. Rows keep their numbers.
+
+    Args:
+        blank: the unfinished transactions without steps.
+        unknown: the calls of unknown functions.
+    """
+    micro = require_micro_operations(history)
+    rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
+    is_read = ((micro.kind == READ) | (micro.kind == SCAN)) & (history.outcome == OK)[rows]
+    dropped = is_read & _mark_possible_observers(history, unknown)[rows]
+    value, writes = micro.value.copy(), _RecordedWrites(history, rows)
+    for index in np.flatnonzero(is_read & ~dropped & _mark_possible_observers(history, blank)[rows]).tolist():
+        rest = writes.strip_excused(index)
+        dropped[index] = rest is None
+        value[index] = NIL if rest is None else rest
+    stepless = (
+        (np.diff(micro.offsets) == 0)
+        & (history.outcome == OK)
+        & _mark_possible_observers(history, blank | unknown)
+    )
+    if (
+        not dropped.any()
+        and np.array_equal(value, micro.value)
+        and not (stepless & (history.result != NIL)).any()
+    ):
+        return history
+    return replace(
+        history,
+        micro=replace(micro, value=value).select(~dropped),
+        outcome=np.where(stepless & history.calls(*READS), np.uint8(FAIL), history.outcome),
+    )
+
+
+def _mark_possible_observers(history: History, writers: Rows) -> Rows:
+    """Return the operations that completed after one of `writers` was invoked."""
+    if not writers.any() or not history.ordered_in_time:
+        return np.full(len(history), writers.any())
+    later: Rows = history.returned > history.invoked[writers].min()
+    return later
+
+
+class _RecordedWrites:
+    """The recorded writes, whatever their outcome."""
+
+    def __init__(self, history: History, rows: npt.NDArray[np.int64]) -> None:
+        self._values, self._rows = history.values, rows
+        self._micro = micro = require_micro_operations(history)
+        puts = np.isin(micro.kind, (WRITE, APPEND, ADD))
+        self._written = set(zip(micro.key[puts].tolist(), micro.value[puts].tolist(), strict=True))
+        puts &= (history.outcome != FAIL)[rows]
+        counts = Counter(zip(micro.key[puts].tolist(), micro.value[puts].tolist(), strict=True))
+        self._initial = history.values.code(history.metadata.initial)
+        self._repeats = any(count > 1 or value == self._initial for (_, value), count in counts.items())
+        self._counters = set(micro.key[micro.kind == INCREMENT].tolist())
+        self._collections = set(micro.key[np.isin(micro.kind, (APPEND, ADD))].tolist())
+        self._only_collections = micro.kinds <= LIST_KINDS | {ADD}
+        self._deletes = DELETE in micro.kinds
+
+    def strip_excused(self, index: int) -> int | None:
+        """Return the part of a read's value that recorded writes must explain; None if there is none."""
+        micro = self._micro
+        key, value = int(micro.key[index]), int(micro.value[index])
+        if micro.kind[index] == SCAN or key in self._counters or (self._deletes and key in self._collections):
+            return None
+        if (key in self._collections or self._only_collections) and (elements := self._list_elements(value)):
+            if self._repeats:
+                return None
+            initial_elements = self._list_elements(self._initial)
+            explained = [
+                element
+                for element in elements
+                if (key, element) in self._written or element in initial_elements
+            ]
+            if len(explained) == len(elements):
+                return value
+            is_set = self._values.kinds[value - COMPOUND] == SET
+            return self._values.code((frozenset if is_set else tuple)(map(self._values.value, explained)))
+        if key in self._collections or self._follows_own_write(index) or self._is_empty_collection(value):
+            return value
+        is_explained = value == self._initial or (key, value) in self._written
+        return value if is_explained and not self._repeats and not (self._deletes and value == NIL) else None
+
+    def _list_elements(self, code: int) -> list[int]:
+        is_collection = COMPOUND <= code < ATOM and self._values.kinds[code - COMPOUND] in (LIST, SET)
+        return list(self._values.item_codes(code)) if is_collection else []
+
+    def _is_empty_collection(self, code: int) -> bool:
+        return self._only_collections and self._values.value(code) in (None, (), frozenset())
+
+    def _follows_own_write(self, index: int) -> bool:
+        micro = self._micro
+        before = slice(int(micro.offsets[self._rows[index]]), index)
+        return bool(((micro.kind[before] == WRITE) & (micro.key[before] == micro.key[index])).any())

@@ -1,0 +1,132 @@
+"""Operations that a checker cannot interpret: unknown functions, and transactions without steps.
+
+They are listed in the account, and a violation that one of them could explain is undecided.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Account, Omission
+from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.caveats.excused_reads import drop_excused_reads
+from dscheck.consistency.definitions.register_functions import TRANSACTIONS
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.level_result import LevelResult, undecided_if_violated
+from dscheck.histories.history import FAIL, INFO, History
+from dscheck.histories.values import NIL
+from dscheck.specifications.functions import simplify_name
+from dscheck.specifications.meanings import meanings
+
+Check = Callable[[History, Sequence[str]], list[LevelResult]]
+"""Checks some levels of a history."""
+
+_HARMLESS: Final = frozenset(
+    {
+        *("ack", "acknowledge", "commit", "assign", "subscribe", "unsubscribe", "seek", "crash"),
+        *("debugtopicpartitions", "peek", "size", "length", "stats", "connect", "disconnect", "reconnect"),
+        *("ping", "heartbeat", "sleep", "noop", "wait", "await", "health", "healthcheck", "status"),
+        *("compact", "vacuum", "analyze", "checkpoint", "snapshot", "backup", "gc", "sync", "fsync"),
+    }
+)
+"""Functions that neither add, deliver nor remove data."""
+_OTHER_READS: Final = frozenset({"finalread", "scan"})
+"""Reads that no data type declares."""
+_REMEDY: Final = (
+    "if it is a function of the data type under another name, use {}; otherwise remove its operations"
+)
+_EXCUSED_NOTE: Final = "Reads and elements that an operation without known steps may explain were left out."
+
+
+def check_with_ignored(
+    history: History, used: Rows, levels: Sequence[str], check: Check
+) -> list[LevelResult]:
+    """Run a checker that looks only at the `used` rows, and account for the others."""
+    results = check(history, levels)
+    if used.all():
+        return results
+    blank = ~used & mark_blank_transactions(history)
+    ignored = ~used & ~blank & (history.outcome != FAIL)
+    writers = ignored & ~history.calls(*(name for name in history.functions if _is_side_effect_free(name)))
+    writers &= not history.account.allow_vacuous  # the user accepts that they are left out
+    violated = [result.level for result in results if result.verdict is Verdict.VIOLATED]
+    if violated and (blank | writers).any():
+        names = join_with_and(
+            history.functions[number] for number in np.unique(history.function[blank | writers])
+        )
+        reason = f"the apparent violation may be due to calls of {names}, whose effect is unknown"
+        rest = drop_excused_reads(history, blank, writers) if history.micro is not None else None
+        if rest is not history:
+            rechecked = {} if rest is None else {result.level: result for result in check(rest, violated)}
+            results = [_confirm_violation(result, rechecked.get(result.level), reason) for result in results]
+    account = Account(left_out=(*_describe_ignored(history, ignored), *_describe_blank(blank)))
+    return [replace(result, account=result.account + account) for result in results]
+
+
+def mark_left_out(history: History, used: Rows) -> Rows | None:
+    """Return the operations that `check_with_ignored` lists as left out; None if there are none."""
+    return None if used.all() else ~used & (history.outcome != FAIL)
+
+
+def mark_with_steps(history: History) -> Rows:
+    """Return the transactions whose steps are known, including those that completed without any."""
+    is_empty = history.calls(*TRANSACTIONS) & (history.argument == NIL) & (history.result == NIL)
+    is_complete: Rows = is_empty & (history.outcome != INFO)
+    return is_complete if history.micro is None else is_complete | (np.diff(history.micro.offsets) > 0)
+
+
+def mark_blank_transactions(history: History) -> Rows:
+    """Return the transactions that never completed and have no recorded steps."""
+    blank: Rows = history.calls(*TRANSACTIONS) & (history.argument == NIL) & (history.outcome == INFO)
+    return blank & ~mark_with_steps(history)
+
+
+def _is_side_effect_free(function: str) -> bool:
+    """Whether a function can explain no violation. A read may still show one."""
+    meaning = meanings([function]).get(function)
+    return simplify_name(function) in _HARMLESS | _OTHER_READS or (
+        meaning is not None and meaning.is_read_only
+    )
+
+
+def _confirm_violation(result: LevelResult, rechecked: LevelResult | None, reason: str) -> LevelResult:
+    """Keep a violation only if it remains in `rechecked`, the result without the excused reads."""
+    if rechecked is None or rechecked.verdict is not Verdict.VIOLATED:
+        return undecided_if_violated(result, reason)
+    if rechecked.anomalies == result.anomalies:
+        return result
+    annotated = (
+        replace(anomaly, witness=replace(anomaly.witness, details=(*anomaly.witness.details, _EXCUSED_NOTE)))
+        for anomaly in rechecked.anomalies
+    )
+    return replace(rechecked, anomalies=tuple(annotated))
+
+
+def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
+    omissions = []
+    for number, count in zip(*np.unique(history.function[ignored], return_counts=True), strict=True):
+        name = history.functions[number]
+        subject = f"{plural(int(count), 'call')} of {name}"
+        if simplify_name(name) in _HARMLESS:
+            omissions.append(Omission(subject, int(count), "no effect on the data", ignored=True))
+        else:
+            remedy = _REMEDY.format(format_option("functions", "OLD=NEW"))
+            reason = "not a function of the data type"
+            omissions.append(Omission(subject, int(count), reason, remedy, may_hide_violation=True))
+    return omissions
+
+
+def _describe_blank(blank: Rows) -> list[Omission]:
+    """Describe blank transactions.
+
+    Like any timeout they may never have taken effect, so they hide nothing.
+    """
+    count = int(blank.sum())
+    omission = Omission(plural(count, "transaction"), count, "unfinished, steps unknown", ignored=True)
+    return [omission] if count else []

@@ -1,0 +1,27 @@
+"""Guard against time bounds that hold only because the timestamps are in an unexpected unit."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions import bounds
+from dscheck.consistency.level_result import LevelResult
+from dscheck.histories.formats.columns.times import UNIT_NAMES
+from dscheck.histories.history import NEVER, History
+
+
+def undecided_if_unit_suspect(history: History, result: LevelResult) -> LevelResult:
+    """Make a result undecided if the whole history fits within its bound and the time unit is suspect."""
+    bound, unit = bounds.parse(result.level).time, history.metadata.suspected_time_unit
+    if result.verdict is not Verdict.HOLDS or bound is None or unit in (None, "ns"):
+        return result
+    assert history.invoke_time is not None
+    assert history.return_time is not None
+    moments = np.concatenate([history.invoke_time, history.return_time[history.return_time != NEVER]])
+    if moments.max() - moments.min() > bound:
+        return result
+    reason = f"the timestamps look like {UNIT_NAMES[unit]} since 1970, but must be in nanoseconds"
+    return replace(result, verdict=Verdict.UNDECIDED, covered=f"{result.covered}; {reason}")

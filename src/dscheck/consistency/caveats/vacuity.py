@@ -1,0 +1,386 @@
+"""Vacuity detection for histories: count the operations, and see whether any check could have failed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field, fields, replace
+from typing import Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Account, Doubt, Exercise, Guess
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.deliveries.records import are_steps
+from dscheck.consistency.groups import Rows, number_groups, reduce_groups
+from dscheck.consistency.interpretation.extras import build_call
+from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.level_result import LevelResult
+from dscheck.histories.history import (
+    ADD,
+    APPEND,
+    FAIL,
+    INCREMENT,
+    INFO,
+    NEVER,
+    OK,
+    READ,
+    SCAN,
+    WRITE,
+    History,
+)
+from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.functions import Effect, ResultKind
+from dscheck.specifications.meanings import declared_functions
+from dscheck.specifications.specification import REFUSED, OneOf, Specification
+
+Check = Callable[[Rows], Iterable[LevelResult]]
+"""Checks the history as if these operations had failed."""
+
+_SAMPLE_RADIUS: Final = 500
+"""The number of operations on each side of a history's midpoint that are examined first."""
+_MAX_ROLLBACK_TRIALS: Final = 100
+_REMEDY: Final = "find out why the operations failed or timed out, and record again"
+_VALUES_REMEDY: Final = "record each argument and result; in a table, check which columns were read as those"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Activity:
+    """The facts that decide whether a history tests anything. Those of its partitions can be added up."""
+
+    successes: int = 0
+    has_failures: bool = False
+    """Whether some operation failed or timed out."""
+    is_tested: bool = False
+    """Whether a successful read follows a write that is known to have taken effect, or to have failed.
+
+    If so, the fields below are irrelevant and may be unset.
+    """
+
+    has_values: bool = False
+    """Whether an initial value, a stored argument or an observed result is not empty."""
+    has_storing_call: bool = False
+    has_observing_call: bool = False
+    has_id_call: bool = False
+    """Whether a successful call must return a new value, and takes none."""
+    constrains_initial: bool = False
+    """Whether a read can be wrong whatever the initial value was. It is measured only if that is unknown."""
+
+    # For built-in data types:
+    has_successful_read: bool = False
+    has_write: bool = False
+    has_successful_write: bool = False
+    has_read_after_write: bool = False
+    """Whether a read, whatever its outcome, follows a write of its key that did not fail."""
+    has_successful_read_after_write: bool = False
+
+    # For a user's data type, which need not declare its reads and writes:
+    succeeded: frozenset[str] = frozenset()
+    """The functions with a successful call."""
+    called: dict[str, None] = field(default_factory=dict)
+    """All functions, in the order of their first call."""
+
+    def __add__(self, other: Activity) -> Activity:
+        names = (member.name for member in fields(self) if member.name != "successes")
+        united = {name: getattr(self, name) | getattr(other, name) for name in names}
+        return Activity(successes=self.successes + other.successes, **united)
+
+    def list_doubts(self, decisions: Decisions) -> tuple[Doubt, ...]:
+        """Return a doubt if nothing was tested."""
+        if reason := self._find_vacuity(decisions.datatype, decisions.specification):
+            return (Doubt(f"nothing was tested: {reason}", _REMEDY),)
+        if not self.has_values and self.has_id_call:
+            return (Doubt("nothing was tested: no id was read", _VALUES_REMEDY),)
+        if not self.has_values and self.has_storing_call and self.has_observing_call:
+            return (Doubt("nothing was tested: all values are empty", _VALUES_REMEDY),)
+        if decisions.is_initial_unknown and not self.constrains_initial:
+            return (
+                Doubt("nothing was tested: some initial value explains any result", "check a longer log"),
+            )
+        return ()
+
+    def _find_vacuity(self, datatype: str, specification: Specification | None) -> str:
+        if not self.has_failures:
+            return ""
+        if not self.successes:
+            return "no operation succeeded"
+        if datatype == "unique-ids" and self.successes == 1:
+            return "only one id was generated"
+        if self.is_tested:
+            return ""
+        if specification is None or not _is_custom(datatype, specification):
+            return self._find_untested_write()
+        unsuccessful = [name for name in self.called if name not in self.succeeded]
+        if not unsuccessful or (len(self.succeeded) > 1 and self.succeeded - set(specification.pure)):
+            return ""
+        return f"no {unsuccessful[0]} succeeded"
+
+    def _find_untested_write(self) -> str:
+        if not self.has_successful_read:
+            return "no read succeeded"
+        if self.has_write and not self.has_successful_write:
+            return "no write succeeded"
+        if self.has_successful_read_after_write:
+            return "no read succeeded after a confirmed write of its key"
+        return "no read succeeded after a write of its key" if self.has_read_after_write else ""
+
+
+def build_account(
+    history: History,
+    decisions: Decisions,
+    check: Check = lambda _: (),
+    left_out: Rows | None = None,
+) -> Account:
+    """Return the history's own account, with its counts by outcome and any reason why it tests nothing.
+
+    Args:
+        check: without it, a write that timed out never counts.
+        left_out: the operations that the checker lists as left out; they are not counted here.
+    """
+    parts = count_outcomes(history, left_out)
+    activity = _measure_values(history, decisions)
+    if history.outcome.any():  # not all are OK
+        activity = measure_activity(history, decisions, check, left_out)
+    guesses = (Guess("format", history.format, "--format"), Guess("model", decisions.datatype, "--model"))
+    counted = Account(
+        exercised=(
+            Exercise("operation" if history.micro is None else "transaction", sum(parts.values()), parts),
+        ),
+        untested=activity.list_doubts(decisions),
+    )
+    own = history.account
+    if len(history.functions) == 1:  # a recorder's counts for the only function would repeat the total
+        own = replace(own, exercised=tuple(exercise for exercise in own.exercised if exercise.parts != parts))
+    return Account(guesses=guesses[1:] if history.format in ("built", "mapping") else guesses) + own + counted
+
+
+def count_outcomes(history: History, left_out: Rows | None = None) -> dict[str, int]:
+    """Count the operations by outcome: ok, failed and unknown."""
+    outcomes = history.outcome if left_out is None else history.outcome[~left_out]
+    failed, unknown = (int(np.count_nonzero(outcomes == outcome)) for outcome in (FAIL, INFO))
+    return {"ok": len(outcomes) - failed - unknown, "failed": failed, "unknown": unknown}
+
+
+def measure_activity(
+    history: History,
+    decisions: Decisions,
+    check: Check,
+    left_out: Rows | None = None,
+) -> Activity:
+    """Measure a history or one of its partitions. The arguments are those of `build_account`."""
+    counts = Activity(
+        successes=count_outcomes(history, left_out)["ok"], has_failures=bool(history.outcome.any())
+    )
+    if not len(history):
+        return counts
+    counts += _measure_values(history, decisions)
+    datatype, specification = decisions.datatype, decisions.specification
+    if specification is not None and _is_custom(datatype, specification):
+        return counts + _measure_functions(history, specification, check)
+    return counts + _measure_accesses(history, datatype, check, left_out)
+
+
+def measure_cut(partition: History) -> Activity:
+    """Measure what spans the cut point after a partition.
+
+    Only a read that timed out can be pending there, and it may follow the next partition's first write.
+    """
+    return Activity(has_read_after_write=bool((partition.outcome == INFO).any()))
+
+
+def _measure_values(history: History, decisions: Decisions) -> Activity:
+    """Measure whether the operations carry data. A user's data type has to declare its functions for that."""
+    ok, empty = history.outcome == OK, [NIL, history.values.code("")]
+    if (micro := history.micro) is not None:
+        stored = micro.value[np.isin(micro.kind, (WRITE, APPEND, ADD, INCREMENT))]
+        observed = micro.value[np.isin(micro.kind, (READ, SCAN)) & np.repeat(ok, np.diff(micro.offsets))]
+        has_id_call = False
+    else:
+        declared = declared_functions(decisions.specification or decisions.datatype).values()
+        stored = history.argument[history.calls(*(one.name for one in declared if one.needs_argument))]
+        observed = history.result[history.calls(*(one.name for one in declared if one.needs_result)) & ok]
+        sources = (one.name for one in declared if one.result is ResultKind.VALUE and one.value_is_result)
+        has_id_call = bool((history.calls(*sources) & ok).any())
+    has_values = not (np.isin(stored, empty).all() and np.isin(observed, empty).all())
+    return Activity(
+        has_values=has_values or (history.metadata.initial is not None and not has_id_call),
+        has_storing_call=len(stored) > 0,
+        has_observing_call=len(observed) > 0,
+        has_id_call=has_id_call,
+        constrains_initial=decisions.is_initial_unknown and _constrains_initial(history, decisions.datatype),
+    )
+
+
+def _constrains_initial(history: History, datatype: str) -> bool:
+    """Whether some key is read twice, or after a write. An update of a counter leaves its value open."""
+    if not len(history):
+        return False
+    accesses = _list_accesses(history, datatype, slice(0, len(history)), None)
+    ok, key = history.outcome[accesses.row] == OK, number_groups(accesses.key)
+    if datatype == "counter":
+        reads = ok & (accesses.reads | (history.result != NIL))
+        return bool(np.bincount(key[reads]).max(initial=0) > 1)
+    reporting = (
+        one.name for one in declared_functions(datatype).values() if one.result is ResultKind.CHANGED
+    )
+    shows_change = (history.calls(*reporting) & (history.result != NIL))[accesses.row]
+    reads, updates = ok & (accesses.reads | shows_change), ok & (accesses.writes | ~accesses.reads)
+    first_end = reduce_groups(np.minimum, history.returned[accesses.row[updates]], key[updates], at=key)
+    follows = first_end < (history.invoked[accesses.row] if history.ordered_in_time else NEVER)
+    return bool(np.bincount(key[reads]).max(initial=0) > 1 or (reads & follows).any())
+
+
+def _is_custom(datatype: str, specification: Specification) -> bool:
+    return type(specification) is not SPECIFICATIONS.get(datatype)
+
+
+def _measure_accesses(history: History, datatype: str, check: Check, left_out: Rows | None) -> Activity:
+    """Measure the reads and writes of a built-in data type."""
+    middle = len(history) // 2
+    sample = _list_accesses(
+        history, datatype, slice(max(middle - _SAMPLE_RADIUS, 0), middle + _SAMPLE_RADIUS), left_out
+    )
+    if _reads_after_definite_write(history, sample):
+        return Activity(is_tested=True)  # the usual case, at a cost that does not grow with the history
+    accesses = _list_accesses(history, datatype, slice(0, len(history)), left_out)
+    if _reads_after_definite_write(history, accesses):
+        return Activity(is_tested=True)
+    outcome = history.outcome[accesses.row]
+    ok, writes = outcome == OK, accesses.writes
+    later = _mark_after_write(history, accesses, writes & (outcome != FAIL)) & accesses.reads
+    activity = Activity(
+        has_successful_read=bool((accesses.reads & ok).any()),
+        has_write=bool(writes.any()),
+        has_successful_write=bool((writes & ok).any()),
+        has_read_after_write=bool(later.any()),
+        has_successful_read_after_write=bool((later & ok).any()),
+    )
+    if activity.has_successful_read_after_write or (
+        activity.has_successful_read and not activity.has_successful_write
+    ):
+        rows = np.isin(np.arange(len(history)), accesses.row[writes])
+        return replace(activity, is_tested=_were_observed(history, rows, check))
+    return activity
+
+
+def _reads_after_definite_write(history: History, accesses: _Accesses) -> bool:
+    """Whether a successful read follows a write of its key that it must see, or that it must not see."""
+    outcome = history.outcome[accesses.row]
+    follows = _mark_after_write(history, accesses, accesses.writes & (outcome != INFO))
+    return bool((follows & accesses.reads & (outcome == OK)).any())
+
+
+def _mark_after_write(history: History, accesses: _Accesses, writes: Rows) -> Rows:
+    """Return the accesses that completed after one of `writes` on their key was invoked.
+
+    NIL matches any key.
+    """
+    invoked = history.invoked[accesses.row] if history.ordered_in_time else np.full(len(accesses.row), -1)
+    keys, key_index = np.unique(accesses.key, return_inverse=True)
+    first_write = np.full(len(keys), NEVER)
+    np.minimum.at(first_write, key_index[writes], invoked[writes])
+    first_write = np.where(
+        keys == NIL,
+        first_write.min(initial=NEVER),
+        np.minimum(first_write, first_write[keys == NIL].min(initial=NEVER)),
+    )
+    follows: Rows = history.returned[accesses.row] > first_write[key_index]
+    return follows
+
+
+def _measure_functions(history: History, specification: Specification, check: Check) -> Activity:
+    """Measure the functions of a user's data type.
+
+    If some function never succeeded, the others must be able to test each other: one of them may change the
+    state, and either it is not the only one or its results vary.
+    """
+    first_rows = np.sort(np.unique(history.function, return_index=True)[1])
+    called = dict.fromkeys(history.functions[number] for number in history.function[first_rows])
+    succeeded = frozenset(
+        history.functions[number] for number in np.unique(history.function[history.outcome == OK])
+    )
+    may_write = bool(succeeded - set(specification.pure))
+    is_tested = may_write and (len(succeeded) > 1 or _has_results(history, *succeeded))
+    if succeeded and not is_tested:
+        is_tested = _tests_a_rollback(history, specification) or _were_observed(
+            history, ~history.calls(*succeeded), check
+        )
+    return Activity(is_tested=is_tested, succeeded=succeeded, called=called)
+
+
+def _tests_a_rollback(history: History, specification: Specification) -> bool:
+    """Whether a successful call would be impossible if a failed call before it had taken effect."""
+    ok = history.outcome == OK
+    failed = np.flatnonzero((history.outcome == FAIL) & ~history.calls(*specification.pure))
+    for row in failed[:_MAX_ROLLBACK_TRIALS].tolist():
+        later = ok & (history.returned > history.invoked[row]) if history.ordered_in_time else ok
+        later = later & (history.key == history.key[row]) if specification.keyed else later
+        with suppress(Exception):  # `step` need not accept the arguments of a failed call
+            after = specification.step(specification.initial(), build_call(history, row, specification))
+            states = after.states if isinstance(after, OneOf) else () if after is REFUSED else (after,)
+            for other in np.flatnonzero(later)[:_MAX_ROLLBACK_TRIALS].tolist():
+                call = build_call(history, other, specification)
+                if any(specification.step(state, call) in (REFUSED, OneOf(())) for state in states):
+                    return True
+    return False
+
+
+def _were_observed(history: History, writes: Rows, check: Check) -> bool:
+    """Whether some of these writes timed out, and the other operations cannot be explained without them."""
+    unknown = writes & (history.outcome == INFO)
+    if not unknown.any():
+        return False
+    return any(result.verdict is Verdict.VIOLATED for result in check(unknown))
+
+
+class _Accesses(NamedTuple):
+    """Operations, or the micro-operations of transactions, as columns."""
+
+    row: npt.NDArray[np.int64]
+    key: Codes
+    reads: Rows
+    """Whether its result can be wrong."""
+    writes: Rows
+    """Whether it adds data; a compare-and-set does both."""
+
+
+def _list_accesses(history: History, datatype: str, part: slice, left_out: Rows | None) -> _Accesses:
+    rows = np.arange(*part.indices(len(history)))
+    if (micro := history.micro) is not None:
+        offsets = micro.offsets[rows[0] : rows[-1] + 2]
+        kind, key = (column[offsets[0] : offsets[-1]] for column in (micro.kind, micro.key))
+        reads = (kind == READ) | (kind == SCAN)
+        return _Accesses(np.repeat(rows, np.diff(offsets)), np.where(kind == SCAN, NIL, key), reads, ~reads)
+    rows = rows if left_out is None else rows[~left_out[part]]
+    adding = [one.name for one in declared_functions(datatype).values() if one.effect is Effect.WRITE]
+    kinds = (_list_acknowledged_functions(history, datatype), adding, ("txn",))
+    silent, writes, batches = (np.isin(history.functions, names)[history.function[rows]] for names in kinds)
+    reads = ~silent
+    for index in np.flatnonzero(batches).tolist() if datatype == "log" else ():
+        steps = history.values.value(int(history.argument[rows[index]]))
+        step_kinds = {step[0] for step in steps} if are_steps(steps) else set()
+        reads[index], writes[index] = "poll" in step_kinds, "send" in step_kinds
+    return _Accesses(rows, history.key[rows], reads, writes)
+
+
+def _list_acknowledged_functions(history: History, datatype: str) -> list[str]:
+    """Return the functions whose results are mere acknowledgements."""
+    if datatype == "log":
+        return [name for name in history.functions if name not in ("poll", "read", "txn")]
+    if datatype == "bank":
+        return ["transfer"]
+    silent = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
+    declared = [one.name for one in declared_functions(datatype).values() if one.result in silent]
+    names = [name for name in history.functions if name in declared]
+    if len(names) < len(history.functions):
+        return names
+    # a counter's adds may return its value
+    return [name for name in names if not _has_results(history, name)]
+
+
+def _has_results(history: History, function: str) -> bool:
+    rows = history.calls(function) & (history.outcome == OK)
+    results = history.result[rows & (history.result != history.argument)]
+    return len(np.unique(results)) > 1

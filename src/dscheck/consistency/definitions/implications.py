@@ -1,0 +1,106 @@
+"""Verdict propagation through the lattice of levels.
+
+A level implied by one that holds also holds. A level that implies a violated one is violated, and so is every
+isolation level that proscribes an anomaly that was found.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from math import inf
+from typing import Final
+
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions import bounds
+from dscheck.consistency.definitions.isolation_levels import find_violated_levels
+from dscheck.consistency.level_result import LevelResult
+
+Implications = Mapping[str, tuple[str, ...]]
+"""The levels that each level directly implies."""
+_BOUNDED: Final = "bounded-staleness"
+
+
+def collect_implied(level: str, implications: Implications) -> set[str]:
+    """Return the transitive closure of a level's implications. It includes the level only through a cycle."""
+    reached: set[str] = set()
+    todo = list(implications.get(level, ()))
+    while todo:
+        weaker = todo.pop()
+        if weaker not in reached:
+            reached.add(weaker)
+            todo += implications.get(weaker, ())
+    return reached
+
+
+def implies(strong: str, weak: str, implications: Implications) -> bool:
+    """Whether `weak` follows from `strong`, by name or by their staleness bounds."""
+    reached = {strong, *collect_implied(strong, implications)}
+    if weak in reached:
+        return True
+    bounds = [bounds.parse(name) for name in reached if name.startswith(_BOUNDED)]
+    if not bounds or not weak.startswith(_BOUNDED):
+        return False
+    required = bounds.parse(weak)
+    versions = (bound.versions for bound in bounds if bound.versions is not None)
+    times = (bound.time for bound in bounds if bound.time is not None)
+    tightest = (min(versions, default=inf), min(times, default=inf))
+    pairs = zip((required.versions, required.time), tightest, strict=True)
+    return all(limit is None or guaranteed <= limit for limit, guaranteed in pairs)
+
+
+def propagate_verdicts(level_results: Iterable[LevelResult], implications: Implications) -> list[LevelResult]:
+    """Decide each undecided level whose verdict follows from the others."""
+    results = _propagate_anomalies(list(level_results))
+    holding = [result for result in results if result.verdict is Verdict.HOLDS]
+    violated = [result for result in results if result.verdict is Verdict.VIOLATED]
+    return [
+        _infer_verdict(result, holding, violated, implications)
+        if result.verdict is Verdict.UNDECIDED
+        else result
+        for result in results
+    ]
+
+
+def _propagate_anomalies(results: Sequence[LevelResult]) -> list[LevelResult]:
+    """Mark an undecided level as violated if it proscribes an anomaly found at another level."""
+    proofs: dict[str, LevelResult] = {}
+    for result in results:
+        for anomaly in result.anomalies:
+            for level in find_violated_levels(anomaly.name, anomaly.everyday):
+                proofs.setdefault(level, replace(result, anomalies=(anomaly,)))
+    return [
+        inherit_verdict(result, proofs[result.level])
+        if result.verdict is Verdict.UNDECIDED and result.level in proofs
+        else result
+        for result in results
+    ]
+
+
+def _infer_verdict(
+    result: LevelResult,
+    holding: Sequence[LevelResult],
+    violated: Sequence[LevelResult],
+    implications: Implications,
+) -> LevelResult:
+    for other in holding:
+        if implies(other.level, result.level, implications):
+            return inherit_verdict(result, other)
+    for other in violated:
+        if implies(result.level, other.level, implications):
+            return inherit_verdict(result, other)
+    return result
+
+
+def inherit_verdict(result: LevelResult, source: LevelResult) -> LevelResult:
+    """Return `result` with the verdict and the evidence of `source`."""
+    return replace(
+        result,
+        verdict=source.verdict,
+        implied_by=source.level,
+        covered=source.covered,
+        anomalies=source.anomalies,
+        warnings=source.warnings,
+        vacuous=source.vacuous,
+        interrupted=False,
+    )

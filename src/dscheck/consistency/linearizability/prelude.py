@@ -1,0 +1,322 @@
+"""Linearizability from unknown initial values.
+
+Only the operations that begin before the first write or observation of a key completes can see its initial
+value, so there are few candidates. A *prelude* before the history writes all candidates concurrently: any of
+them can come last. The history is linearizable from some initial value if and only if it is with its prelude.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.formatting import plural
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.register_functions import OVERWRITES
+from dscheck.consistency.groups import Rows, number_groups, reduce_groups
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
+from dscheck.consistency.operation_formatting import cite
+from dscheck.histories.history import FAIL, NEVER, OK, History, Operation, list_columns
+from dscheck.histories.values import NIL
+from dscheck.specifications import key_value
+from dscheck.specifications.counter import Counter
+from dscheck.specifications.numbers import Number, is_number, to_number
+from dscheck.specifications.specification import Call, OneOf, Specification
+
+_MAX_SUMS: Final = 10_000
+"""The number of candidates for a counter; they are subset sums."""
+_START: Final = "start"
+
+
+@dataclass(slots=True)
+class Prelude:
+    """The operations that set the initial values."""
+
+    groups: list[tuple[int, list[tuple[str, int]]]] = field(default_factory=list)
+    """A key with the function and the argument of concurrent calls. The groups follow each other."""
+    evidence: dict[int, int] = field(default_factory=dict)
+    """For some keys, the row that determines the initial value."""
+    starts: dict[int, frozenset[Number]] = field(default_factory=dict)
+    """The candidates for each counter. The argument of its call in `groups` is an index into these."""
+
+
+class _TooManyCandidatesError(Exception):
+    """The first value of a counter leaves too many initial values open."""
+
+
+class _CounterFromAnyValue(Counter):
+    """A counter with one more function, which sets it to any value of one of these sets."""
+
+    functions = (*Counter.functions, _START)
+
+    def __init__(self, starts: Sequence[frozenset[Number]]) -> None:
+        super().__init__()
+        self._starts = starts
+
+    def step(self, state: Any, call: Call) -> Any:
+        if call.function == _START:
+            return OneOf.of(value or None for value in self._starts[call.argument])
+        return super().step(state, call)
+
+    def validate_call(self, call: Call) -> str | None:
+        return None if call.function == _START else super().validate_call(call)
+
+
+def check(
+    history: History, specification: Specification, run: Callable[[History, Specification], LevelResult]
+) -> LevelResult:
+    """Check with the likeliest values first, which keeps written values unique for the fast algorithms."""
+    try:
+        likely, complete = _find_preludes(history, specification)
+    except _TooManyCandidatesError:
+        return mark_unchecked("linearizable", "too many updates overlap the first read of a counter")
+    if isinstance(specification, Counter):
+        specification = _CounterFromAnyValue(list(complete.starts.values()))
+    result = _run_after(likely, history, specification, run)
+    if result.verdict is Verdict.VIOLATED and complete != likely:
+        return _run_after(complete, history, specification, run)
+    return result
+
+
+def find_evidence(history: History, specification: Specification) -> list[int]:
+    """Return a row for each key that must have had a value before the history began."""
+    try:
+        prelude, _ = _find_preludes(history, specification)
+    except _TooManyCandidatesError:
+        return []
+    # a counter that is too low has more likely lost an update
+    low = {
+        key
+        for key, starts in prelude.starts.items()
+        if not all(type(one) is int and one > 0 for one in starts)
+    }
+    return [row for key, row in prelude.evidence.items() if key not in low]
+
+
+def _find_preludes(history: History, specification: Specification) -> tuple[Prelude, Prelude]:
+    """Return the prelude with the values that the history forces, and that with all candidates."""
+    likely, complete = Prelude(), Prelude()
+    if isinstance(specification, Counter):
+        _add_counters(history, complete)
+        return complete, complete
+    if specification.name == "set":
+        _add_sets(history, likely, complete)
+    else:
+        _add_registers(history, specification.blind[0], likely, complete)
+    complete.evidence = likely.evidence
+    return likely, complete
+
+
+def _iter_early(history: History, settles: Rows) -> Iterator[tuple[int, int, list[Operation]]]:
+    """Yield each key, the first completion in `settles`, and the operations around that completion.
+
+    They are those that began before it, and all that began before one of those completed.
+    """
+    key, ok = number_groups(history.key), history.outcome == OK
+    horizon = reduce_groups(np.minimum, history.returned[settles & ok], key[settles & ok], at=key)
+    early = history.invoked < horizon
+    last_end = reduce_groups(np.maximum, history.returned[early & ok], key[early & ok], at=key)
+    rows = np.flatnonzero((early | (history.invoked < last_end)) & (history.outcome != FAIL))
+    rows = rows[np.argsort(key[rows], kind="stable")]
+    for group in np.split(rows, np.flatnonzero(np.diff(key[rows])) + 1) if len(rows) else ():
+        operations = [history.operation(row) for row in group.tolist()]
+        yield int(history.key[group[0]]), int(horizon[group[0]]), operations
+
+
+def _add_registers(history: History, write: str, likely: Prelude, complete: Prelude) -> None:
+    code = history.values.code
+    is_refused = history.calls("cas") & (history.result == code(False))
+    needs_other = is_refused | (history.calls("delete") & (history.result == code(key_value.EXISTED)))
+    for key, horizon, operations in _iter_early(history, ~is_refused & ~history.calls("append")):
+        first_writes: dict[int, int] = {}
+        for operation in operations:
+            for value in _list_written(operation):
+                first_writes.setdefault(code(value), operation.invoked)
+        appended = tuple(one.argument for one in operations if one.function == "append")
+        seen = [(one, value) for one in operations if one.invoked < horizon for value in _list_seen(one)]
+        forced = [
+            (one.returned, one.row, code(value))
+            for one, value in seen
+            if one.returned is not None and first_writes.get(code(value), NEVER) > one.returned
+            if not appended and value != ""  # a get of "" may also have found nothing
+        ]
+        if forced:
+            _, row, value = min(forced)
+            if value != NIL:
+                likely.evidence[key] = row
+                likely.groups.append((key, [(write, value)]))
+                complete.groups.append((key, [(write, value)]))
+            continue
+        unseen = [(write, code(UNSEEN))] if any(needs_other[one.row] for one in operations) else []
+        candidates = dict.fromkeys(
+            code(start) for _, value in seen for start in _list_starts(value, appended)
+        )
+        likely.groups.append((key, unseen))
+        complete.groups.append((key, [*unseen, *((write, value) for value in candidates)]))
+
+
+def _list_written(operation: Operation) -> Sequence[Any]:
+    if operation.function == "cas":
+        return _split_cas(operation)[1:]
+    return [operation.argument] if operation.function in OVERWRITES else []
+
+
+def _list_seen(operation: Operation) -> Sequence[Any]:
+    """Return the value that a register had if the operation took effect."""
+    match operation.function, operation.result:
+        case "cas", _:
+            return _split_cas(operation)[:1]
+        case "delete", (key_value.REMOVED, value):
+            return [value]
+        case "delete", key_value.ABSENT:
+            return [""]  # like a get of "", it has found that string or nothing
+        case "read" | "get", value if operation.outcome == "ok":
+            return [value]
+    return []
+
+
+def _split_cas(operation: Operation) -> tuple[Any, ...]:
+    """Return the old and the new value; nothing if the comparison failed, or if the argument is malformed."""
+    is_pair = isinstance(operation.argument, tuple) and len(operation.argument) == 2
+    return operation.argument if is_pair and operation.result is not False else ()
+
+
+def _list_starts(value: Any, appended: Sequence[Any]) -> list[Any]:
+    """Return the values from which some of these appends may have led to this one."""
+    starts, suffixes = [value], tuple(text for text in appended if isinstance(text, str))
+    if suffixes and isinstance(value, str):
+        starts += [value[:end] for end in range(len(value)) if value.startswith(suffixes, end)]
+    return [*starts, None] if "" in starts else starts
+
+
+def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
+    """Each element is a Boolean register, which a read of the whole set observes too."""
+    code = history.values.code
+    for key, horizon, operations in _iter_early(history, history.calls("read")):
+        first_adds, first_ends = dict[int, int](), dict[int, int]()
+        sightings = defaultdict[int, list[Operation]](list)
+        for one in operations:
+            element = code(one.argument)
+            if one.function == "add" and one.result is not False:
+                first_adds.setdefault(element, one.invoked)
+            if one.returned is None:
+                continue
+            if one.function == "read":
+                for member in one.result if isinstance(one.result, tuple | frozenset) else ():
+                    sightings[code(member)].append(one)
+            else:
+                first_ends[element] = min(first_ends.get(element, horizon), one.returned)
+                if one.result is (one.function != "add"):
+                    sightings[element].append(one)
+        for element, observers in sorted(sightings.items()):
+            early = [one for one in observers if one.invoked < first_ends.get(element, horizon)]
+            forced = [one.row for one in early if history.returned[one.row] < first_adds.get(element, NEVER)]
+            if forced:
+                likely.evidence.setdefault(key, forced[0])
+                likely.groups.append((key, [("add", element)]))
+                complete.groups.append((key, [("add", element)]))
+            elif early:
+                complete.groups.append((key, [("add", element), ("remove", element)]))
+
+
+def _add_counters(history: History, prelude: Prelude) -> None:
+    """The candidates are the first observed value, minus the updates that may precede it."""
+    for key, horizon, operations in _iter_early(history, history.calls("read") | (history.result != NIL)):
+        first = next((one for one in operations if one.returned == horizon), None)
+        if first is None or not (is_number(first.result) or first.result is None):
+            continue
+        is_old_value = first.function in ("read", "get_and_add")
+        starts = {to_number(first.result or 0) + (0 if is_old_value else -_get_amount(first))}
+        updates = [one for one in operations if one is not first and one.function != "read"]
+        for update in (one for one in updates if one.invoked < horizon):
+            without = {start + -_get_amount(update) for start in starts}
+            starts = without if (update.returned or NEVER) < first.invoked else starts | without
+            if len(starts) > _MAX_SUMS:
+                raise _TooManyCandidatesError
+        prelude.groups.append((key, [(_START, history.values.code(len(prelude.starts)))]))
+        prelude.starts[key], prelude.evidence[key] = frozenset(starts), first.row
+
+
+def _get_amount(operation: Operation) -> Any:
+    amount = to_number(operation.argument) if is_number(operation.argument) else 1
+    return -amount if operation.function == "dec" else amount
+
+
+def _run_after(
+    prelude: Prelude,
+    history: History,
+    specification: Specification,
+    run: Callable[[History, Specification], LevelResult],
+) -> LevelResult:
+    extended = _prepend(prelude, history)
+    result, added = run(extended, specification), len(extended) - len(history)
+    anomalies = tuple(_remove_prelude(anomaly, added, history, prelude) for anomaly in result.anomalies)
+    count = int((history.outcome != FAIL).sum())
+    covered = result.covered.replace(f"{count + added:,} operations", plural(count, "operation"), 1)
+    return replace(result, anomalies=anomalies, covered=covered)
+
+
+def _prepend(prelude: Prelude, history: History) -> History:
+    calls = [(key, *call) for key, group in prelude.groups for call in group]
+    if not calls:
+        return history
+    keys, names, arguments = zip(*calls, strict=True)
+    functions = tuple(dict.fromkeys([*history.functions, *names]))
+    sizes = np.array([len(group) for _, group in prelude.groups])
+    invoked = np.arange(len(calls)) + np.repeat(np.cumsum(sizes) - sizes, sizes)
+    returned, shift = invoked + np.repeat(sizes, sizes), 2 * len(calls)
+    start = 0 if history.invoke_time is None else int(history.invoke_time.min()) - shift
+    added = {
+        "process": history.values.code("the initial state"),
+        "function": [functions.index(name) for name in names],
+        "key": keys,
+        "argument": arguments,
+        "result": NIL,
+        "invoked": invoked,
+        "returned": returned,
+        "invoke_time": start + invoked,
+        "return_time": start + returned,
+    }
+    later = np.where(history.returned == NEVER, NEVER - shift, history.returned) + shift
+    columns = list_columns(replace(history, invoked=history.invoked + shift, returned=later, watched=None))
+    for name, column in columns.items():  # elsewhere, 0 is the outcome OK and the line of the beginning
+        columns[name] = np.concatenate([np.full(len(calls), added.get(name, 0), column.dtype), column])
+    return replace(history, **columns, functions=functions, watched=None)
+
+
+def _remove_prelude(anomaly: Anomaly, added: int, history: History, prelude: Prelude) -> Anomaly:
+    """Renumber the rows of a witness, and add the row that shows the key's initial value."""
+
+    def renumber(rows: Sequence[int]) -> tuple[int, ...]:
+        return tuple(row - added for row in rows if row >= added)
+
+    old = anomaly.witness
+    along = tuple(state for row, state in zip(old.order, old.along, strict=False) if row >= added)
+    witness = replace(
+        old,
+        operations=renumber(old.operations),
+        order=renumber(old.order),
+        along=along,
+        stuck=renumber(old.stuck),
+    )
+    row = prelude.evidence.get(history.values.code(anomaly.key))
+    if row is not None and row not in witness.operations:
+        details = (*witness.details, f"the initial value follows from {cite(history, row)}")
+        operations = tuple(sorted((row, *witness.operations)))
+        witness = replace(witness, operations=operations, details=details, minimal=False)
+    return replace(anomaly, witness=conclude(witness))
+
+
+UNSEEN: Final = "<initial value>"
+"""Stands for an initial value that differs from all values in the history."""
+_DECLARE_ADVICE: Final = " is the initial value, "
+
+
+def conclude(witness: Witness) -> Witness:
+    """Replace a checker's advice to declare an initial value."""
+    details = [text for text in witness.details if _DECLARE_ADVICE not in text]
+    return replace(witness, details=(*details, "no other initial values make the level hold"))

@@ -1,0 +1,94 @@
+"""SVG chart of the measured staleness: the share of reads against their lag."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from html import escape
+from typing import Any, Final
+
+from dscheck.consistency.definitions.bounds import format_span
+
+_MIN_READS: Final = 10
+"""With fewer reads, shares are meaningless."""
+_WIDTH: Final = 640
+_HEIGHT: Final = 240
+_LEFT: Final = 56
+_RIGHT: Final = 16
+_TOP: Final = 24
+_BASELINE: Final = _HEIGHT - 32
+_SHARES: Final = (1.0, 0.1, 0.01, 0.001, 0.0001)
+
+
+def draw(measures: Mapping[str, Any], measure: str) -> str:
+    """Render the staleness distribution as a log-log chart.
+
+    The band spans the lower and upper bound on the share of reads with at least each lag.
+
+    Args:
+        measures: The `measures` of a bounded-staleness result.
+        measure: `versions` or `time`.
+
+    Returns:
+        An SVG element; empty if no read can have been stale, or there are too few reads.
+    """
+    distribution = measures.get("staleness", {}).get(measure, {})
+    curve: Sequence[tuple[int, float, float]] = distribution.get("curve", ())
+    if not curve or distribution["reads"] < _MIN_READS:
+        return ""
+    floor = _choose_axis_minimum([share for _, *shares in curve for share in shares if share > 0])
+    log_range = math.log10(curve[0][0]), math.log10(max(curve[-1][0], curve[0][0] * 10))
+
+    def x(lag: int) -> float:
+        return _LEFT + (math.log10(lag) - log_range[0]) / (log_range[1] - log_range[0]) * (
+            _WIDTH - _LEFT - _RIGHT
+        )
+
+    def y(share: float) -> float:
+        return _TOP + (_BASELINE - _TOP) * math.log10(max(share, floor)) / math.log10(floor)
+
+    above = [(x(lag), y(upper)) for lag, _, upper in curve]
+    below = [(x(lag), y(lower)) for lag, lower, _ in curve]
+    if len(curve) == 1:
+        above, below = ([*line, (line[0][0] + 40, line[0][1])] for line in (above, below))
+    band = "M" + "L".join(f"{a:.1f} {b:.1f}" for a, b in above + below[::-1]) + "Z"
+    label = f"reads that lagged by at least this {'many versions' if measure == 'versions' else 'much time'}"
+    return (
+        f'<svg xmlns="http://www.w3.org/2000/svg" class="staleness" viewBox="0 0 {_WIDTH} {_HEIGHT}" '
+        f'role="img" aria-label="{label}" font-family="sans-serif" font-size="11" fill="currentColor">'
+        f'<text x="{_LEFT}" y="14">share of {distribution["reads"]:,} {label}</text>'
+        + "".join(_render_grid_line(y(share), f"{100 * share:g} %") for share in _SHARES if share >= floor)
+        + "".join(
+            _render_tick(x(lag), lag, measure)
+            for lag in _choose_ticks(curve[0][0], round(10 ** log_range[1]))
+        )
+        + f'<path d="{band}" fill="#3b7dd8" fill-opacity="0.35" stroke="#3b7dd8"/></svg>'
+    )
+
+
+def _choose_axis_minimum(shares: Sequence[float]) -> float:
+    """Return the power of ten at or below all shares, clamped to the grid lines below 100 %."""
+    return min(max(10.0 ** math.floor(math.log10(min(shares))), _SHARES[-1]), _SHARES[1])
+
+
+def _choose_ticks(low: int, high: int) -> list[int]:
+    """Return the powers of ten in a range, with their multiples by 2 and 5 if the range is narrow."""
+    tens = [10**power for power in range(19) if low <= 10**power <= high]
+    if len(tens) > 2:
+        return tens
+    return [step * 10**power for power in range(18) for step in (1, 2, 5) if low <= step * 10**power <= high]
+
+
+def _render_grid_line(y: float, label: str) -> str:
+    return (
+        f'<line x1="{_LEFT}" x2="{_WIDTH - _RIGHT}" y1="{y:.1f}" y2="{y:.1f}" stroke="currentColor" '
+        f'stroke-opacity="0.2"/><text x="{_LEFT - 6}" y="{y + 4:.1f}" text-anchor="end">{label}</text>'
+    )
+
+
+def _render_tick(x: float, lag: int, measure: str) -> str:
+    label = escape(format_span(lag) if measure == "time" else f"{lag:,}")
+    return (
+        f'<line x1="{x:.1f}" x2="{x:.1f}" y1="{_BASELINE}" y2="{_BASELINE + 4}" stroke="currentColor"/>'
+        f'<text x="{x:.1f}" y="{_BASELINE + 18}" text-anchor="middle">{label}</text>'
+    )

@@ -1,0 +1,1 @@
+"""Weak consistency levels of registers, based on which write each read returns."""

@@ -1,0 +1,298 @@
+"""Bounded staleness, in versions (k-atomicity) and in time (delta-atomicity).
+
+    bounded-staleness:k=2      in some total order consistent with real time, each read returns one of the
+                               2 latest versions (Aiyer, Alvisi, Bazzi, DISC 2005)
+    bounded-staleness:t=100ms  each read returns a value that was current at some time between 100 ms before
+                               its invocation and its completion (Golab, Li, Shah, PODC 2011)
+
+k=1 and t=0 are linearizability of reads and writes. The minimal t is computed exactly. So is the minimal k if
+the version order is known or few writes overlap; otherwise it is bounded from both sides. If both k and t are
+given, a single order must satisfy both. Both properties are local, so each key is checked separately.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck import _engine
+from dscheck.common.formatting import plural
+from dscheck.common.limits import Limits
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
+from dscheck.consistency.level_result import Anomaly, Finding, Witness
+from dscheck.consistency.sessions.accesses import CHAINED
+from dscheck.consistency.sessions.explanations import AccessExplainer
+from dscheck.consistency.sessions.registers import contradictions, staleness
+
+ALGORITHM: Final = (
+    "versions: known order, else bounds and a search over orders of overlapping writes (k-atomicity, Aiyer "
+    "et al. 2005; Golab, Hurwitz, Li 2013); time: zones, O(n log n), exact (delta-atomicity, Golab, Li, "
+    "Shah 2011)"
+)
+_MAX_VERSIONS_SHOWN: Final = 20
+_KeyBounds = tuple[int, int, int, str, Sequence[Sequence[int]]]
+"""The key number, the lower and upper bound on its staleness, the kind of proof of the lower bound, and the
+versions in that proof, the stale one first.
+
+A version is three accesses: the write, the first to complete among the write and its reads, and the last
+read.
+"""
+INFINITE_STALENESS: Final = 2**63 - 1
+"""The bound when no amount of staleness explains the reads."""
+
+
+def check_level(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
+) -> Finding:
+    """Check the level's bounds, and measure the minimal bounds that hold."""
+    history = explainer.accesses.history
+    if not history.ordered_in_time:
+        return Finding(doubt="the history has no real-time order")
+    has_clock = history.invoke_time is not None and history.return_time is not None
+    findings = []
+    if level.versions is not None or level.time is None:
+        findings.append(_check_bound(engine_accesses, explainer, "versions", level.versions, limits))
+    if level.time is not None and not has_clock:
+        findings.append(Finding(doubt="the history has no timestamps"))
+    elif level.time is not None or (level.versions is None and has_clock):
+        findings.append(_check_bound(engine_accesses, explainer, "time", level.time, limits))
+    if len(findings) == 2 and all(finding.verdict is Verdict.HOLDS for finding in findings):
+        findings.append(_check_both_bounds(engine_accesses, explainer, level, limits))
+    if (cycle := contradictions.check_version_orders(engine_accesses, explainer)) is not None:
+        findings.append(cycle)
+    measures: dict[str, Any] = {"staleness": staleness.measure_staleness(engine_accesses, explainer.accesses)}
+    for finding in findings:
+        measures.update(finding.measures)
+    if cycle is not None:
+        measures = clear_upper_bounds(measures)
+    if cycle is not None and cycle.anomalies:
+        measures.update({name: None for name in measures if name.startswith("least")})
+    return Finding(
+        tuple(anomaly for finding in findings for anomaly in finding.anomalies),
+        next((finding.stop for finding in findings if finding.stop), None),
+        next((finding.doubt for finding in findings if finding.doubt), None),
+        measures,
+    )
+
+
+def _check_both_bounds(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
+) -> Finding:
+    """Check that a single order per key satisfies both bounds, given that each holds separately."""
+    if level.versions is None or level.time is None:
+        return Finding()
+    suspects, stop = engine_accesses.check_both_bounds(
+        level.versions, level.time, seconds=limits.seconds, memory=limits.memory
+    )
+    if stop:
+        return Finding(stop=stop)
+    violating_keys = [key for key, is_certain in suspects if is_certain]
+    if not violating_keys:
+        doubt = "each bound holds separately, but there are too many orders to check both together"
+        return Finding(doubt=doubt if suspects else None)
+    accesses = _find_accesses_of_key(explainer, violating_keys[0])
+    sentence = (
+        f"the {len(accesses):,} operations have one order that satisfies k={level.versions} "
+        f"and another that satisfies t={format_span(level.time)}, but none that satisfies both"
+    )
+    witness = explainer.build_witness(accesses, sentence)
+    everyday, key = "a read was stale, by versions or by time", explainer.get_key(accesses[0])
+    return Finding(
+        (Anomaly(name="stale read", everyday=everyday, witness=witness, key=key, count=len(violating_keys)),)
+    )
+
+
+def _find_accesses_of_key(explainer: AccessExplainer, key_number: int) -> list[int]:
+    key = explainer.accesses.columns["key"]
+    codes, first = np.unique(key, return_index=True)
+    accesses: list[int] = np.flatnonzero(key == codes[np.argsort(first)[key_number]]).tolist()
+    return accesses
+
+
+def clear_upper_bounds(measures: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the measures with every upper bound (`enough_*`) set to None."""
+    return {name: None if name.startswith("enough") else value for name, value in measures.items()}
+
+
+def _check_bound(
+    engine_accesses: _engine.Accesses,
+    explainer: AccessExplainer,
+    measure: str,
+    bound: int | None,
+    limits: Limits,
+) -> Finding:
+    ranges, stop = engine_accesses.staleness(measure, seconds=limits.seconds, memory=limits.memory)
+    if stop:
+        return Finding(stop=stop)
+    minimum = 1 if measure == "versions" else 0
+    lower = max([minimum, *(bounds[1] for bounds in ranges)])
+    upper = max([minimum, *(bounds[2] for bounds in ranges)])
+    name = "k" if measure == "versions" else "t"
+    sufficient = upper + 1 if upper == minimum and _has_cas_writes(explainer) else upper
+    measures = {
+        f"least_{name}": None if lower == INFINITE_STALENESS else lower,
+        f"enough_{name}": None if upper == INFINITE_STALENESS else sufficient,
+    }
+    limit = INFINITE_STALENESS - 1 if bound is None else bound
+    violating = [bounds for bounds in ranges if bounds[1] > limit]
+    if violating:
+        worst = max(violating, key=lambda bounds: bounds[1])
+        assert bound is not None or worst[1] == INFINITE_STALENESS
+        anomaly = _build_anomaly(explainer, measure, worst, limit, len(violating))
+        return Finding((anomaly,), measures=measures)
+    return Finding(doubt=_explain_undecided(explainer, measure, (lower, upper), limit), measures=measures)
+
+
+def _explain_undecided(
+    explainer: AccessExplainer, measure: str, bounds: tuple[int, int], limit: int
+) -> str | None:
+    """Explain why the bounds on the minimal staleness do not decide `limit`; None if they do."""
+    lower, upper = bounds
+    if upper > limit:
+        format_bound = format_span if measure == "time" else str
+        upper_text = "infinity" if upper == INFINITE_STALENESS else format_bound(upper)
+        name = "t" if measure == "time" else "k"
+        interval = f"between {format_bound(lower)} and {upper_text}"
+        return f"the minimal {name} is {interval}: there are too many write orders to narrow it down"
+    is_strict = limit == (0 if measure == "time" else 1)
+    if is_strict and _has_cas_writes(explainer):
+        return "compare-and-sets were checked as separate reads and writes; check linearizable instead"
+    return None
+
+
+def _has_cas_writes(explainer: AccessExplainer) -> bool:
+    return bool((np.asarray(explainer.accesses.columns["flags"], np.int64) & CHAINED).any())
+
+
+def _build_anomaly(
+    explainer: AccessExplainer, measure: str, worst: _KeyBounds, limit: int, key_count: int
+) -> Anomaly:
+    _, lower, _, kind, versions = worst
+    if lower == INFINITE_STALENESS:
+        return _build_unbounded_anomaly(explainer, worst, key_count)
+    if kind == "orders":
+        return _build_exhaustive_anomaly(explainer, measure, worst, limit, key_count)
+    is_time = measure == "time"
+    is_borderline = is_time and lower == 1
+    lag = format_span(lower) if is_time else plural(lower - 1, "version")
+    (older, _, read), (newer, seen, other_read) = versions[0], versions[-1]
+    shown, details = _select_versions(kind, versions, limit)
+    staleness_text = "was no longer current" if is_borderline else f"was at least {lag} old"
+    if kind == "either":
+        staleness_text = staleness_text if is_time else "did not return the latest version"
+        sentence = (
+            f"{explainer.describe(read)} after {explainer.format_value(newer)} had taken effect, and "
+            f"{explainer.describe(other_read)} after {explainer.format_value(older)} had taken effect: "
+            f"whichever write came last, one of the reads {staleness_text}"
+        )
+    else:
+        first = explainer.describe(newer)
+        if seen not in (newer, -1):
+            first = f"{first}, which had taken effect when {explainer.describe(seen)}"
+        states_lag = is_time or lower > 2
+        staleness_text = (
+            f"which {staleness_text}"
+            if states_lag
+            else "which is not the latest version in any order of the writes"
+        )
+        sentence = f"{first}; then {explainer.describe(read)}, {staleness_text}"
+    accesses = _select_witness_accesses(explainer, kind, shown, is_time=is_time)
+    name = "stale read" if is_time else f"not {limit}-atomic"
+    everyday = "a read was stale" if is_borderline else f"a read was at least {lag} behind"
+    witness = explainer.build_witness(
+        accesses, sentence, details=(*_describe_excess(measure, limit, lower), *details)
+    )
+    return Anomaly(
+        name=name, everyday=everyday, witness=witness, key=explainer.get_key(read), count=key_count
+    )
+
+
+def _select_witness_accesses(
+    explainer: AccessExplainer, kind: str, shown: Sequence[Sequence[int]], *, is_time: bool
+) -> list[int]:
+    """Return the accesses that the proof needs for these versions."""
+    begin, end = (explainer.accesses.columns[name] for name in ("begin", "end"))
+    older, read = shown[0][0], shown[0][2]
+    first = min(int(begin[version[0]]) for version in shown[1:])
+    read_start = int(begin[read])
+    if kind == "either":
+        first = int(begin[shown[1][2]])
+    accesses = [older, read]
+    for write, seen, last_read in shown[1:]:
+        accesses += [write, seen] if is_time or int(end[write]) >= read_start else [write]
+        accesses += [last_read] if kind == "either" else []
+    if older >= 0 and int(end[older]) >= first:
+        accesses.append(shown[0][1])
+    return [access for access in accesses if access >= 0]
+
+
+def _select_versions(
+    kind: str, versions: Sequence[Sequence[int]], limit: int
+) -> tuple[Sequence[Sequence[int]], tuple[str, ...]]:
+    """Return the versions to show in a witness, and a note on anything omitted."""
+    if kind == "known":
+        return versions, ("the proof also uses the recorded version order",)
+    newer = len(versions) - 1
+    count = min(limit, _MAX_VERSIONS_SHOWN)
+    if kind != "many" or newer <= count:
+        return versions, ()
+    remark = "the proof also uses others" if count < limit else "enough to violate the bound"
+    return [versions[0], *versions[-count:]], (f"{count} of {newer} newer versions are shown: {remark}",)
+
+
+def _describe_excess(measure: str, limit: int, lower: int) -> tuple[str, ...]:
+    """State the requested and the minimal k, if they differ by more than one."""
+    if measure == "time" or lower == limit + 1:
+        return ()
+    return (f"the bound is k={limit}, but the reads need at least k={lower}",)
+
+
+def _build_exhaustive_anomaly(
+    explainer: AccessExplainer, measure: str, worst: _KeyBounds, limit: int, key_count: int
+) -> Anomaly:
+    """Build the anomaly for a key whose orders were all tried, so that there is no small witness."""
+    number, lower, *_ = worst
+    accesses = _find_accesses_of_key(explainer, number)
+    is_time = measure == "time"
+    allowed = "the latest version" if is_time or lower == 2 else f"one of the {lower - 1:,} latest versions"
+    sentence = (
+        f"the {len(accesses):,} operations have no order consistent with real time in which each read "
+        f"returns {allowed}"
+    )
+    everyday = "a read was stale" if is_time else f"a read was at least {plural(lower - 1, 'version')} behind"
+    return Anomaly(
+        name="stale read" if is_time else f"not {limit}-atomic",
+        everyday=everyday,
+        witness=explainer.build_witness(accesses, sentence, details=_describe_excess(measure, limit, lower)),
+        key=explainer.get_key(accesses[0]),
+        count=key_count,
+    )
+
+
+def _build_unbounded_anomaly(explainer: AccessExplainer, worst: _KeyBounds, key_count: int) -> Anomaly:
+    number, _, _, kind, versions = worst
+    shown = [access for version in versions for access in version if access >= 0]
+    if kind == "future":
+        read = versions[0][2]
+        sentence = f"{explainer.describe(read)}, but that value was written only after the read completed"
+        witness: Witness = explainer.build_witness(shown, sentence, minimal=True)
+        return Anomaly(
+            name="future read", everyday="a value was read before it was written", witness=witness,
+            key=explainer.get_key(read), count=key_count,
+        )  # fmt: skip
+    sentence = "the recorded version order contradicts real time, so no bound explains the reads"
+    if kind == "known":
+        (older, _, _), (newer, _, _) = versions
+        sentence = (
+            f"{explainer.describe(older)} after {explainer.describe(newer)}, "
+            "but the recorded version order has these writes in the opposite order"
+        )
+    else:
+        shown = _find_accesses_of_key(explainer, number)
+    return Anomaly(
+        name="version order contradicts real time", everyday="a newer write was overwritten by an older one",
+        witness=explainer.build_witness(shown, sentence), key=explainer.get_key(shown[0]), count=key_count,
+    )  # fmt: skip

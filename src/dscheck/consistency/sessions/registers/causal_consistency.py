@@ -1,0 +1,123 @@
+"""PRAM and the three variants of causal consistency, checked by searching for bad patterns.
+
+    causal-consistency   CC: each read is explained by some order of its causal past
+    causal-convergence   CCv: CC, and all reads agree on one order of the writes
+    causal-memory        CM: CC, and one order of each session's past explains all its reads
+    pram                 each session's reads fit an order of all writes that respects every session order
+
+(Bouajjani, Enea, Guerraoui, Hamza: On verifying causal consistency, POPL 2017; PRAM: Lipton and Sandberg
+1988; causal memory: Ahamad, Neiger, Burns, Kohli, Hutto 1995.) All four are decided exactly if every read has
+a single source. Compare-and-sets and lists give evidence of the version order, which all but CC must respect.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from dscheck import _engine
+from dscheck.common.limits import Limits
+from dscheck.consistency.level_result import Anomaly, Edge, Finding
+from dscheck.consistency.sessions.explanations import AccessExplainer
+
+CAUSAL_LEVELS: Final = ("causal-memory", "causal-convergence", "causal-consistency", "pram")
+_PATTERNS: Final = "bad patterns (Bouajjani, Enea, Guerraoui, Hamza, POPL 2017)"
+ALGORITHMS: Final = {
+    "causal-memory": f"{_PATTERNS}: saturation of each session's view, O(k n) if few steps repeat, "
+    "O(k n r) at worst",
+    "causal-convergence": f"{_PATTERNS}: vector clocks and one acyclicity test, O(n k log n)",
+    "causal-consistency": f"{_PATTERNS}: vector clocks, O(n k log n)",
+    "pram": "saturation of each session's view, as for causal memory without others' reads (Lipton and "
+    "Sandberg 1988), O(k n) if few steps repeat, O(k n r) at worst",
+}
+_COMMON_NAMES: Final = {
+    "CyclicCO": "an effect before its cause",
+    "WriteCOInitRead": "a read missed a causally earlier write",
+    "WriteCORead": "a read returned a causally overwritten value",
+    "CyclicCF": "readers disagree on which write came last",
+    "WriteHBInitRead": "a read missed a write in its session's view",
+    "CyclicHB": "one session's reads fit no order of the writes",
+}
+
+
+def check_level(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: str, limits: Limits
+) -> Finding:
+    """Report the first bad pattern found, if any."""
+    pattern, stop = engine_accesses.pattern(level, seconds=limits.seconds, memory=limits.memory)
+    if stop:
+        return Finding(stop=stop)
+    if pattern is None:
+        return Finding()
+    name, accesses, reasons, session, past = pattern
+    return Finding((_build_anomaly(explainer, name, (accesses, reasons, past), session),))
+
+
+def _build_anomaly(
+    explainer: AccessExplainer, name: str, pattern: tuple[list[int], list[int], list[int]], session: int
+) -> Anomaly:
+    accesses, reasons, past = pattern
+    is_cyclic = name.startswith("Cyclic")
+    steps = list(zip(accesses, [*accesses[1:], *accesses[:1]], reasons, strict=True))
+    steps = steps if is_cyclic else steps[:-1]
+    steps = _merge_session_steps(
+        explainer, steps, _find_overwrite(explainer, accesses) if name == "WriteCORead" else -1
+    )
+    edges = tuple(_build_edge(explainer, *step) for step in steps)
+    view = f" in the view of {explainer.format_session(session)}" if session >= 0 else ""
+    first, last = explainer.describe(accesses[0]), explainer.describe(accesses[-1])
+    if is_cyclic:
+        sentence = explainer.describe_cycle(step[0] for step in steps) + view
+    elif name == "WriteCORead":
+        newer = _find_overwrite(explainer, accesses)
+        write = f": {explainer.describe(newer)}" if newer >= 0 else ""
+        sentence = f"{last}, although that value was overwritten in its causal past{view}{write}"
+    else:
+        sentence = f"{last}, although an earlier write was visible to it{view}: {first}"
+    shown = [*past, *(access for step in steps for access in step if access >= 0)]
+    witness = explainer.build_witness(shown, sentence, edges=edges)
+    return Anomaly(
+        name=name, everyday=_COMMON_NAMES[name], witness=witness, key=explainer.get_key(accesses[-1])
+    )
+
+
+_Step = tuple[int, int, int]
+"""An access, a later access, and the read that shows their order, or -1."""
+
+
+def _find_overwrite(explainer: AccessExplainer, accesses: Sequence[int]) -> int:
+    """Return the first write to the same key on the path from a write to its read, or -1."""
+    key = explainer.accesses.columns["key"]
+    between = (
+        access for access in accesses[1:-1] if explainer.is_write(access) and key[access] == key[accesses[-1]]
+    )
+    return next(between, -1)
+
+
+def _merge_session_steps(explainer: AccessExplainer, steps: Sequence[_Step], keep: int) -> list[_Step]:
+    """Merge consecutive steps within a session, but keep the access `keep` as an end point."""
+    merged: list[_Step] = []
+    for step in steps:
+        is_mergeable = _is_session_step(explainer, step) and step[0] != keep
+        if merged and is_mergeable and _is_session_step(explainer, merged[-1]):
+            merged[-1] = (merged[-1][0], step[1], -1)
+        else:
+            merged.append(step)
+    if len(merged) > 2 and merged[-1][1] == merged[0][0]:
+        first, last = merged[0], merged[-1]
+        if _is_session_step(explainer, first) and _is_session_step(explainer, last):
+            merged[0] = (last[0], first[1], -1)
+            del merged[-1]
+    return merged
+
+
+def _is_session_step(explainer: AccessExplainer, step: _Step) -> bool:
+    earlier, later, read = step
+    return read < 0 and explainer.is_session_ordered(earlier, later)
+
+
+def _build_edge(explainer: AccessExplainer, source: int, target: int, read: int) -> Edge:
+    if read >= 0:
+        reason = f"{explainer.describe(read)} although the first write was visible to it"
+        return explainer.build_edge(source, target, "version", reason)
+    return explainer.build_edge(source, target, *explainer.explain_order(source, target))

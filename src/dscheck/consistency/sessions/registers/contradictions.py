@@ -1,0 +1,152 @@
+"""Internal contradictions of a history, which prevent the verdict that a level holds.
+
+The evidence for a version order may be cyclic: two compare-and-sets each replaced the other's value, or
+neither of two lists is a prefix of the other. Or a transaction saw no single state, because it missed its own
+writes or read a key twice with different results.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from dscheck import _engine
+from dscheck.common.formatting import plural
+from dscheck.consistency.level_result import Anomaly, Finding
+from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.sessions.accesses import DIFFERS, IntArray, SessionAccesses
+from dscheck.consistency.sessions.explanations import AccessExplainer
+from dscheck.histories.values import COMPOUND
+
+
+def check_version_orders(engine_accesses: _engine.Accesses, explainer: AccessExplainer) -> Finding | None:
+    """Report keys with a contradictory version order; None if there are none.
+
+    The finding is a violation if a cycle proves it, and otherwise undecided.
+    """
+    if not dict(engine_accesses.counts())["contradictory"]:
+        return None
+    cycles = engine_accesses.cycles()
+    cycle = next((cycle for cycle in cycles if cycle), None)
+    if cycle is None or not _is_evidence_conclusive(explainer.accesses):
+        return Finding(doubt="the recorded version order is contradictory")
+    sentence = (
+        f"{explainer.describe(cycle[0])}, which is on a cycle of {plural(len(cycle), 'write')}, "
+        "so no version order explains the reads"
+    )
+    witness = explainer.build_witness(cycle, sentence)
+    everyday, key = "versions were seen in contradictory orders", explainer.get_key(cycle[0])
+    count = len([cycle for cycle in cycles if cycle])
+    return Finding(
+        (Anomaly(name="cyclic versions", everyday=everyday, witness=witness, key=key, count=count),)
+    )
+
+
+def _is_evidence_conclusive(accesses: SessionAccesses) -> bool:
+    """Whether the version order comes only from reads of uniquely written values, not from timestamps."""
+    if accesses.history.commit_stamp is not None:
+        return False
+    columns = accesses.columns
+    writes = columns["write"] != 0
+    key, value = (columns[name][writes].astype(np.int64) for name in ("key", "value"))
+    return int(_number_pairs(key, value).max(initial=-1)) + 1 == len(key)
+
+
+def _number_pairs(key: IntArray, value: IntArray) -> IntArray:
+    """Number the distinct (key, value) pairs from 0."""
+    keys = np.unique(key, return_inverse=True)[1].astype(np.int64)
+    values = np.unique(value, return_inverse=True)[1].astype(np.int64)
+    combined = keys * (values.max(initial=0) + 1) + values
+    return np.unique(combined, return_inverse=True)[1].astype(np.int64)
+
+
+def find_internal_inconsistency(engine_accesses: _engine.Accesses, explainer: AccessExplainer) -> str | None:
+    """Describe a read that contradicts its own transaction, if there is one."""
+    if explainer.accesses.history.micro is None:
+        return None
+    bad_reads = _find_future_reads(engine_accesses, explainer.accesses)
+    bad_reads = np.concatenate([bad_reads, _find_inconsistent_reads(explainer.accesses)])
+    if not len(bad_reads):
+        return None
+    read = explainer.describe(int(bad_reads[0]))
+    return f"{read}, which contradicts another operation of the same transaction"
+
+
+def _find_future_reads(engine_accesses: _engine.Accesses, accesses: SessionAccesses) -> IntArray:
+    """Find reads of values that their own transaction wrote only later."""
+    origin, source = (np.frombuffer(part, np.int64) for part in engine_accesses.sources())
+    reads, writes = origin[source >= 0], source[source >= 0]
+    row = accesses.columns["row"]
+    future_reads: IntArray = reads[(row[reads] == row[writes]) & (writes > reads)]
+    return future_reads
+
+
+def _find_inconsistent_reads(accesses: SessionAccesses) -> IntArray:
+    """Find reads that differ from their transaction's previous read or write of the key."""
+    columns = accesses.columns
+    row, key, value = (columns[name].astype(np.int64) for name in ("row", "key", "value"))
+    order = np.lexsort((np.arange(len(row)), key, row))
+    read = (columns["write"] == 0) & (columns["flags"].astype(np.int64) & DIFFERS == 0)
+    is_reread = (np.diff(row[order]) == 0) & (np.diff(key[order]) == 0) & read[order[1:]]
+    differs = is_reread & (np.diff(value[order]) != 0)
+    bad_reads = [order[1:][differs]]
+    if accesses.has_lists:
+        bad_reads.append(_find_inconsistent_lengths(accesses, order))
+    return np.concatenate(bad_reads)
+
+
+def _find_inconsistent_lengths(accesses: SessionAccesses, order: IntArray) -> IntArray:
+    """Find list reads whose length does not match their transaction's earlier reads and appends."""
+    columns, values = accesses.columns, accesses.history.values
+    offsets = np.array(values.offsets, np.int64)
+    lists = columns["list"][order].astype(np.int64)
+    length = np.zeros(len(order), np.int64)
+    length[lists >= 0] = np.diff(offsets)[lists[lists >= 0]]
+    write = columns["write"][order] != 0
+    group = np.cumsum(
+        (np.diff(columns["row"][order].astype(np.int64), prepend=-1) != 0)
+        | (np.diff(columns["key"][order].astype(np.int64), prepend=-1) != 0)
+    )
+    appended = np.cumsum(write)
+    first = np.searchsorted(group, group)
+    own_appends = appended - (appended - write)[first]
+    reads = np.flatnonzero(~write)
+    external_length = length[reads] - own_appends[reads]
+    is_reread = np.diff(group[reads], prepend=-1) == 0
+    is_bad = (external_length < 0) | (is_reread & (np.diff(external_length, prepend=0) != 0))
+    bad_reads: IntArray = order[reads[is_bad]]
+    return bad_reads
+
+
+def find_impossible_list(explainer: AccessExplainer) -> str | None:
+    """Describe a list that contains an element more often than it was appended, if there is one.
+
+    Only the longest list of each key is examined, since the others are its prefixes.
+    """
+    accesses = explainer.accesses
+    columns, values = accesses.columns, accesses.history.values
+    reads = np.flatnonzero(columns["list"].astype(np.int64) >= 0)
+    if not len(reads) or accesses.initial >= COMPOUND:
+        return None
+    offsets, items = np.array(values.offsets, np.int64), np.array(values.items, np.int64)
+    key, lists = (columns[name].astype(np.int64) for name in ("key", "list"))
+    length = np.diff(offsets)[lists[reads]]
+    order = reads[np.lexsort((length, key[reads]))]
+    longest = order[np.append(np.diff(key[order]) != 0, True)]
+    count = np.diff(offsets)[lists[longest]]
+    positions = np.arange(count.sum()) - np.repeat(np.cumsum(count) - count, count)
+    item = items[np.repeat(offsets[lists[longest]], count) + positions]
+    writes = np.flatnonzero(columns["write"] != 0)
+    number = _number_pairs(
+        np.concatenate([np.repeat(key[longest], count), key[writes]]),
+        np.concatenate([item, columns["value"][writes].astype(np.int64)]),
+    )
+    times_read = np.bincount(number[: len(item)], minlength=int(number.max(initial=0)) + 1)
+    times_written = np.bincount(number[len(item) :], minlength=len(times_read))
+    excess = np.flatnonzero((times_read > times_written)[number[: len(item)]])
+    if not len(excess):
+        return None
+    read, code = int(np.repeat(longest, count)[excess[0]]), int(item[excess[0]])
+    return (
+        f"{explainer.format_process(read)} read a list from {explainer.format_key(read)} that contains "
+        f"{format_value(values.value(code))} more often than it was appended"
+    )

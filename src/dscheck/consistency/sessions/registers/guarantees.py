@@ -1,0 +1,145 @@
+"""The four session guarantees, checked for each session separately.
+
+    read-your-writes      a read sees its session's earlier writes
+    monotonic-reads       a read sees what its session's earlier reads saw
+    monotonic-writes      a session's writes take effect in session order
+    writes-follow-reads   a write takes effect after the writes that its session has read
+
+(Terry, Demers, Petersen, Spreitzer, Theimer, Welch: Session guarantees for weakly consistent replicated data,
+PDIS 1994; Viotti and Vukolic, ACM CSUR 49(1), 2016, section 3.2.) docs/explanation/staleness.md defines the
+version order, and which sessions must agree on it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from dscheck import _engine
+from dscheck.common.limits import Limits
+from dscheck.consistency.level_result import Anomaly, Edge, Finding
+from dscheck.consistency.operation_formatting import format_location
+from dscheck.consistency.sessions.explanations import AccessExplainer
+
+GUARANTEES: Final = ("read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads")
+ALGORITHM: Final = (
+    "one pass over each session with the known version orders (Terry et al. 1994; Viotti and Vukolic 2016); "
+    "near-linear, but linear in a key's writes for each session if its version order is partly known"
+)
+_SessionViolation = tuple[int, int, int, list[int], list[tuple[int, int] | None], int]
+"""The session, the violating access, the earlier access that it conflicts with, a cycle of versions, the
+session's pair of accesses that forces each step of the cycle, and the number of violations."""
+_VERSION_ORDER_NOTE: Final = "the proof also uses the recorded version order"
+_MAX_SESSIONS_REPORTED: Final = 10
+_COMMON_NAMES: Final = {
+    "read-your-writes": "a session did not see its own write",
+    "monotonic-reads": "a session went back in time",
+    "monotonic-writes": "writes of a session took effect out of order",
+    "writes-follow-reads": "a write was ordered before a value that its session had read",
+}
+
+
+def check_level(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: str, limits: Limits
+) -> Finding:
+    """Find the sessions that violate a guarantee. This is exact if every read has a single source."""
+    violations, stop = engine_accesses.find_violations(level, seconds=limits.seconds, memory=limits.memory)
+    if stop:
+        return Finding(stop=stop)
+    doubt = None
+    if level in GUARANTEES[:2] and dict(engine_accesses.counts())["contradictory"]:
+        doubt = "for some keys, no version order is consistent with the history"
+    source = _map_reads_to_writes(engine_accesses) if violations else {}
+    anomalies = tuple(
+        _build_anomaly(explainer, level, violation, source)
+        for violation in violations[:_MAX_SESSIONS_REPORTED]
+    )
+    if violations and not dict(engine_accesses.counts())["evidence"]:
+        anomalies = tuple(map(_drop_version_order_note, anomalies))
+    processes = [explainer.format_session(session) for session, *_ in violations]
+    operations = sum(count for *_, count in violations)
+    return Finding(
+        anomalies,
+        doubt=doubt,
+        measures={"sessions": processes, "operations": operations} if violations else {},
+    )
+
+
+def _map_reads_to_writes(engine_accesses: _engine.Accesses) -> dict[int, int]:
+    """Map each access to the write that it read, or to a negative number if there is none."""
+    origin, source = (np.frombuffer(part, np.int64).tolist() for part in engine_accesses.sources())
+    return dict(zip(origin, source, strict=True))
+
+
+def _drop_version_order_note(anomaly: Anomaly) -> Anomaly:
+    """Mark a witness as self-contained, for histories in which only session order constrains versions."""
+    witness = anomaly.witness
+    return replace(anomaly, witness=replace(witness, details=(), minimal=not witness.edges))
+
+
+def _build_anomaly(
+    explainer: AccessExplainer, level: str, violation: _SessionViolation, source: Mapping[int, int]
+) -> Anomaly:
+    _, access, prior, cycle, forced_by, count = violation
+    sentence = _explain_violation(explainer, level, (prior, access), cycle, source)
+    steps = zip(cycle, [*cycle[1:], *cycle[:1]], forced_by, strict=True) if len(cycle) > 1 else ()
+    edges = tuple(_build_edge(explainer, *step) for step in steps)
+    shown = [prior, access, *cycle, *(endpoint for pair in forced_by if pair for endpoint in pair)]
+    shown += [source[endpoint] for endpoint in (prior, access) if source.get(endpoint, -1) >= 0]
+    uses_version_order = not edges and source.get(access, -1) >= 0 and access not in cycle
+    uses_lists = explainer.accesses.has_lists and any(edge.kind == "version" for edge in edges)
+    details = (_VERSION_ORDER_NOTE,) if uses_version_order or uses_lists else ()
+    witness = explainer.build_witness(
+        shown, sentence, edges=edges, details=details, minimal=not (edges or details)
+    )
+    key = explainer.get_key(access)
+    return Anomaly(name=level, everyday=_COMMON_NAMES[level], witness=witness, key=key, count=count)
+
+
+def _explain_violation(
+    explainer: AccessExplainer, level: str, pair: tuple[int, int], cycle: list[int], source: Mapping[int, int]
+) -> str:
+    """Explain why two accesses of a session violate a guarantee. Name the writes if the values are equal."""
+    prior, access = pair
+    first, second = explainer.describe(prior), explainer.format_action(access)
+
+    def name_version(step: int) -> str:
+        return _describe_version(explainer, step if explainer.is_write(step) else source.get(step, -1))
+
+    if level == "monotonic-reads" and len(cycle) == 1:  # another read lies between two reads of one write
+        regression = f"it went back from {name_version(cycle[0])} to {name_version(access)}"
+        return f"{first}, then {explainer.format_action(cycle[0])}, and then {second}: {regression}"
+    both = f"{first} and then {second}"
+    if level == "monotonic-writes":
+        return f"{both}, but the second write took effect first"
+    if level == "writes-follow-reads" and source.get(prior) == access:
+        return f"{both}, so the read returned its own session's later write"
+    if explainer.format_value(prior) == explainer.format_value(access):
+        return f"{both}, but {name_version(access)} precedes {name_version(prior)} in the version order"
+    if level == "writes-follow-reads":
+        return f"{both}, but that write is ordered before the version that it had read"
+    return f"{both}, which is an older version"
+
+
+def _describe_version(explainer: AccessExplainer, write: int) -> str:
+    """Name a version by its write, as values may repeat; a negative number is the initial version."""
+    if write < 0:
+        return "the initial value"
+    line = format_location(explainer.accesses.history, explainer.get_row(write))
+    return f"the write of {explainer.format_value(write)} ({line})"
+
+
+def _build_edge(
+    explainer: AccessExplainer, source: int, target: int, forced_by: tuple[int, int] | None
+) -> Edge:
+    """Explain why one version precedes another: by the session's accesses, or by the recorded order."""
+    if forced_by is not None:
+        prior, read = forced_by
+        return explainer.build_edge(
+            source, target, "session", f"{explainer.describe(prior)} and then {explainer.format_action(read)}"
+        )
+    kind, reason = explainer.explain_order(source, target)
+    return explainer.build_edge(source, target, kind, reason)

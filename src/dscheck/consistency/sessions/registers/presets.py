@@ -1,0 +1,148 @@
+"""The five consistency levels of Azure Cosmos DB, as combinations of the levels of this package.
+
+(Microsoft: Consistency levels in Azure Cosmos DB. The formal meaning is that of the TLA+ specifications in
+Azure/azure-cosmos-tla.)
+
+    cosmos-strong               reads return the latest version: bounded-staleness:k=1
+    cosmos-bounded-staleness    reads lag by at most K versions and time T, and see a prefix; pass K as k
+                                and T as t: `cosmos-bounded-staleness:k=100,t=5s`
+    cosmos-session              the four session guarantees, and consistent prefix
+    cosmos-consistent-prefix    reads see a prefix of the order of writes
+    cosmos-eventual             replicas converge once writes have stopped
+
+A lag of K versions means that a read returns one of the K + 1 latest versions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+import numpy as np
+
+from dscheck import _engine
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Limits
+from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.level_result import Anomaly, Edge, Finding
+from dscheck.consistency.sessions.accesses import NO_ACCESS
+from dscheck.consistency.sessions.explanations import AccessExplainer
+from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
+
+COSMOS: Final = (
+    "cosmos-strong",
+    "cosmos-bounded-staleness",
+    "cosmos-session",
+    "cosmos-consistent-prefix",
+    "cosmos-eventual",
+)
+"""Strongest first."""
+
+
+def expand_preset(preset: BoundedLevel) -> tuple[BoundedLevel, ...]:
+    """Return the levels of a preset. Raise DscheckError for bounded staleness without bounds."""
+    prefix = BoundedLevel("consistent-prefix")
+    match preset.name:
+        case "cosmos-strong":
+            return (BoundedLevel("bounded-staleness", versions=1),)
+        case "cosmos-bounded-staleness":
+            if preset.versions is None and preset.time is None:
+                raise DscheckError(
+                    "cosmos-bounded-staleness needs bounds, as in cosmos-bounded-staleness:k=100,t=5s"
+                )
+            versions = None if preset.versions is None else preset.versions + 1
+            return (BoundedLevel("bounded-staleness", versions=versions, time=preset.time), prefix)
+        case "cosmos-session":
+            return (*(BoundedLevel(name) for name in GUARANTEES), prefix)
+        case "cosmos-consistent-prefix":
+            return (prefix,)
+        case _:
+            return (BoundedLevel("eventual", time=preset.time),)
+
+
+ALGORITHM: Final = (
+    "one write order for all levels: acyclicity, O(n log n); transactions as in consistent-prefix"
+)
+_ANOMALY_NAME: Final = "no common order"
+_COMMON_NAME: Final = "each level can be satisfied separately, but no single execution satisfies them all"
+
+
+def check_level(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, preset: BoundedLevel, limits: Limits
+) -> Finding:
+    """Check that one execution satisfies all levels of a preset, given that each holds separately."""
+    history, first = explainer.accesses.history, expand_preset(preset)[0]
+    with_sessions = preset.name == "cosmos-session"
+    if not with_sessions and (history.micro is None or not history.ordered_in_time):
+        return Finding()  # a read of a single key always sees a prefix
+    holds, cycle, stop = engine_accesses.prefix(
+        sessions=with_sessions,
+        versions=first.versions,
+        time=first.time,
+        seconds=limits.seconds,
+        memory=limits.memory,
+    )
+    if stop:
+        return Finding(stop=stop)
+    if holds is None:
+        return Finding(
+            doubt="the search found neither a write order for all levels nor a proof that none exists"
+        )
+    return Finding() if holds else Finding((_build_anomaly(engine_accesses, explainer, cycle),))
+
+
+def _build_anomaly(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, cycle: list[int]
+) -> Anomaly:
+    if not cycle:
+        all_accesses = range(len(explainer.accesses))
+        count = len(set(map(explainer.get_row, all_accesses)))
+        sentence = f"no order of the writes in these {count:,} operations satisfies all the levels"
+        return Anomaly(
+            name=_ANOMALY_NAME, everyday=_COMMON_NAME, witness=explainer.build_witness(all_accesses, sentence)
+        )
+    sentence = explainer.describe_cycle(cycle)
+    origin, source = (np.frombuffer(part, np.int64).tolist() for part in engine_accesses.sources())
+    shown, edges = list(cycle), []
+    if all(map(explainer.is_write, cycle)):
+        sources = dict(zip(origin, source, strict=True))
+        for earlier, later in zip(cycle, [*cycle[1:], *cycle[:1]], strict=True):
+            reasons, edge = _explain_step(explainer, sources, earlier, later)
+            shown += reasons
+            edges.append(edge)
+    witness = explainer.build_witness(shown, sentence, edges=tuple(edges))
+    return Anomaly(
+        name=_ANOMALY_NAME, everyday=_COMMON_NAME, witness=witness, key=explainer.get_key(cycle[0])
+    )
+
+
+def _explain_step(
+    explainer: AccessExplainer, sources: Mapping[int, int], earlier: int, later: int
+) -> tuple[list[int], Edge]:
+    """Return the accesses that force one write before another, and the edge between the writes."""
+    row = explainer.accesses.columns["row"]
+    if not explainer.is_session_ordered(earlier, later):
+        for read in (
+            access for access, source in sources.items() if source >= 0 and row[source] == row[earlier]
+        ):
+            if explainer.is_session_ordered(read, later):
+                reason = f"{explainer.describe(read)} and then {explainer.format_action(later)}"
+                return [read], explainer.build_edge(earlier, later, "session", reason)
+        for read in (
+            access for access, source in sources.items() if source >= 0 and row[source] == row[later]
+        ):
+            prior = _find_previous_access(explainer, sources, read)
+            version = prior if sources.get(prior) == -2 else sources.get(prior, -1)
+            if version >= 0 and row[version] == row[earlier]:
+                reason = f"{explainer.describe(prior)} and then {explainer.format_action(read)}"
+                return [prior, read], explainer.build_edge(earlier, later, "session", reason)
+    return [], explainer.build_edge(earlier, later, *explainer.explain_order(earlier, later))
+
+
+def _find_previous_access(explainer: AccessExplainer, sources: Mapping[int, int], read: int) -> int:
+    """Return the previous access to the same key in the read's session, or -1."""
+    key, before = explainer.accesses.columns["key"], explainer.accesses.columns["before"]
+    access = int(before[read])
+    while access != NO_ACCESS and (key[access] != key[read] or access not in sources):
+        access = int(before[access])
+    return -1 if access == NO_ACCESS else access

@@ -1,0 +1,157 @@
+"""Measurement of the staleness distribution of reads, with bounds and confidence intervals.
+
+A history does not record when an operation took effect, so the lag of each read is known only within bounds.
+Each share and quantile therefore has two intervals:
+
+* `between`: the range that the history allows for these reads.
+* `confidence`: the 95 % interval for all reads made under the same conditions. Shares use Wilson's interval
+  (1927), and quantiles use order statistics (David and Nagaraja 2003, section 7.1). Both are widened for the
+  autocorrelation of consecutive reads (batch means, Law 2015, section 9.5.3).
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck import _engine
+from dscheck.common.formatting import plural
+from dscheck.consistency.definitions.bounds import format_span
+from dscheck.consistency.sessions.accesses import IntArray, SessionAccesses
+from dscheck.histories.history import NEVER
+
+QUANTILES: Final = (0.5, 0.9, 0.99, 0.999)
+_Z: Final = 1.959964
+"""The normal quantile for 95 % confidence."""
+_BATCHES: Final = 30
+_CURVE_POINTS: Final = 48
+
+
+def measure_staleness(engine_accesses: _engine.Accesses, accesses: SessionAccesses) -> dict[str, Any]:
+    """Return the distribution by `versions`, and by `time` in nanoseconds if there are timestamps.
+
+    Each has `reads`, `effective_reads`, `stale` and `quantiles` (with the intervals `between` and
+    `confidence`), `most` (bounds on the maximum), and a `curve` of (lag, lower bound, upper bound) for the
+    share of reads with at least that lag. The result is empty without reads or a real-time order.
+    """
+    if not accesses.history.ordered_in_time or not dict(engine_accesses.counts())["reads"]:
+        return {}
+    has_clock = accesses.history.invoke_time is not None and accesses.history.return_time is not None
+    return {
+        measure: _compute_distribution(engine_accesses, accesses, measure)
+        for measure in ("versions", "time")[: 1 + has_clock]
+    }
+
+
+def _compute_distribution(
+    engine_accesses: _engine.Accesses, accesses: SessionAccesses, measure: str
+) -> dict[str, Any]:
+    access, lower, upper = (np.frombuffer(part, np.int64) for part in engine_accesses.lags(measure))
+    returned = accesses.columns["end"][access] != NEVER
+    access, lower, upper = access[returned], lower[returned], upper[returned]
+    order = np.argsort(accesses.columns["begin"][access], kind="stable")
+    reads = len(access)
+    if not reads:
+        return {"reads": 0}
+    effect = _estimate_design_effect((lower > 0)[order])
+    sorted_lower, sorted_upper = np.sort(lower), np.sort(upper)
+    shares = (float((lower > 0).mean()), float((upper > 0).mean()))
+    effective = reads / effect
+    return {
+        "reads": reads,
+        "effective_reads": round(effective),
+        "stale": {
+            "between": shares,
+            "confidence": (
+                _compute_wilson_interval(shares[0], effective)[0],
+                _compute_wilson_interval(shares[1], effective)[1],
+            ),
+        },
+        "quantiles": {
+            f"{share:g}": _estimate_quantile(sorted_lower, sorted_upper, share, effect) for share in QUANTILES
+        },
+        "most": (int(sorted_lower[-1]), int(sorted_upper[-1])),
+        "curve": _compute_curve(sorted_lower, sorted_upper),
+    }
+
+
+def _estimate_design_effect(stale: np.ndarray) -> float:
+    """Return the factor by which autocorrelation reduces the effective sample size."""
+    size, share = len(stale) // _BATCHES, float(stale.mean())
+    if size < 2 or share in (0.0, 1.0):
+        return 1.0
+    means = stale[: size * _BATCHES].reshape(_BATCHES, size).mean(axis=1)
+    return min(max(1.0, float(means.var(ddof=1)) * size / (share * (1 - share))), float(size))
+
+
+def _compute_wilson_interval(share: float, count: float) -> tuple[float, float]:
+    square = _Z * _Z / count
+    middle = (share + square / 2) / (1 + square)
+    half = _Z * math.sqrt(share * (1 - share) / count + square / (4 * count)) / (1 + square)
+    return max(middle - half, 0.0), min(middle + half, 1.0)
+
+
+def _estimate_quantile(lower: IntArray, upper: IntArray, share: float, effect: float) -> dict[str, Any]:
+    """Return the bounds on a quantile. The upper confidence limit is None if too few reads lie beyond it."""
+    count = len(lower)
+    index = max(math.ceil(share * count) - 1, 0)
+    margin = _Z * math.sqrt(count * share * (1 - share) * effect)
+    low, high = max(math.floor(share * count - margin) - 1, 0), math.ceil(share * count + margin)
+    return {
+        "between": (int(lower[index]), int(upper[index])),
+        "confidence": (int(lower[low]), int(upper[high]) if high < count else None),
+    }
+
+
+def _compute_curve(lower: IntArray, upper: IntArray) -> list[tuple[int, float, float]]:
+    """Return bounds on the share of reads with at least each lag, in increasing order of lag."""
+    top, count = int(upper[-1]), len(upper)
+    if top <= 0:
+        return []
+    low = max(int(upper[np.searchsorted(upper, 1)]), 1)
+    points = np.unique(np.geomspace(low, top, _CURVE_POINTS).round().astype(np.int64))
+    beyond = [1 - np.searchsorted(lags, points) / count for lags in (lower, upper)]
+    return [(int(x), float(a), float(b)) for x, a, b in zip(points, *beyond, strict=True)]
+
+
+def format_measures(measures: Mapping[str, Any]) -> Iterator[str]:
+    """Format the staleness for the terminal: two lines per measure, or just the bound for sets."""
+    if "staleness" not in measures and measures.get("enough_t") is not None:
+        yield f"stale by time: at most {format_span(measures['enough_t'])}"
+    for measure, distribution in measures.get("staleness", {}).items():
+        if not distribution["reads"]:
+            continue
+        stale = distribution["stale"]
+        share, confidence = (
+            _format_range(stale["between"], format_percent),
+            _format_range(stale["confidence"], format_percent),
+        )
+        reads = plural(distribution["reads"], "read")
+        yield f"stale by {measure}: {share} of {reads} (95 % confidence: {confidence})"
+        format_lag = format_span if measure == "time" else str
+        parts = [
+            f"{100 * float(name):g} %: {_format_range(quantile['between'], format_lag)}"
+            for name, quantile in distribution["quantiles"].items()
+        ]
+        yield f"  quantiles {', '.join(parts)}; maximum {_format_range(distribution['most'], format_lag)}"
+
+
+def format_percent(share: float) -> str:
+    """Format a share with three significant digits and no exponent: `0.0000252 %`."""
+    text = f"{100 * share:.3g}"
+    if "e" in text:
+        text = f"{100 * share:.{2 - math.floor(math.log10(100 * share))}f}".rstrip("0")
+    return f"{text} %"
+
+
+def _format_range(bounds: tuple[Any, Any], format_bound: Callable[[Any], str]) -> str:
+    """Return `3` or `3 to 5`."""
+    low, high = bounds
+    return (
+        format_bound(low)
+        if format_bound(low) == format_bound(high)
+        else f"{format_bound(low)} to {format_bound(high)}"
+    )

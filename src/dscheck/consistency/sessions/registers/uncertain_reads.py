@@ -1,0 +1,205 @@
+"""Reads with an ambiguous source, handled by checking two interpretations (worlds) of the history.
+
+A source is ambiguous if several writes wrote the value, or a compare-and-set only reported a mismatch.
+
+* The *certain* world omits such reads. Fewer reads mean fewer constraints, so a violation there is a
+  violation under every interpretation. (The exception is `eventual`, where a read can show that and when an
+  indeterminate write took effect. See `may_miss_pending_write`.)
+* The *likely* world assigns each such read the matching write that was invoked last before the read
+  completed. A level that holds there holds, because one valid interpretation is enough.
+
+If the two worlds disagree, the level is undecided.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+import numpy as np
+
+from dscheck import _engine
+from dscheck.common.formatting import plural
+from dscheck.consistency.sessions.accesses import PENDING, IntArray, SessionAccesses, extract_accesses
+from dscheck.consistency.sessions.explanations import AccessExplainer
+from dscheck.consistency.sessions.intervals import AccessTimes
+from dscheck.consistency.sessions.registers import contradictions
+from dscheck.histories.history import FAIL, History
+
+
+@dataclass(frozen=True)
+class PossibleWorlds:
+    """The certain and the likely world of a history."""
+
+    accesses: SessionAccesses
+    times: AccessTimes | None = None
+    """Refined times, if the order of events is known more exactly than the timestamps show."""
+
+    @classmethod
+    def from_history(cls, history: History) -> PossibleWorlds:
+        """Create the worlds. Raise DscheckError unless the history is of registers."""
+        return cls(extract_accesses(history))
+
+    def with_times_of(self, history: History) -> PossibleWorlds:
+        """Return the worlds with the event order of this version of the history."""
+        times = AccessTimes.from_history(history, self.accesses.columns["row"].astype(np.int64))
+        current = self.accesses.columns
+        if all(np.array_equal(column, current[name]) for name, column in times.columns.items()):
+            return self
+        return replace(self, times=times)
+
+    @cached_property
+    def certain(self) -> _engine.Accesses:
+        """The accesses without the ambiguous reads."""
+        return self._build_world(guess=False)
+
+    @cached_property
+    def likely(self) -> _engine.Accesses:
+        """The accesses with a likely source for each read; the certain world if no read is ambiguous."""
+        return self._build_world(guess=True) if self.has_ambiguous_reads else self.certain
+
+    @cached_property
+    def seen_by(self) -> dict[int, int]:
+        """For each indeterminate row, a read that shows that it took effect.
+
+        That read either completed, or belongs to a row that is shown to have taken effect in the same way.
+        """
+        columns = self.accesses.columns
+        row, flags = columns["row"], columns["flags"].astype(np.int64)
+        origin, source = (np.frombuffer(part, np.int64) for part in self.certain.sources())
+        reads = np.flatnonzero(source >= 0)
+        reads = reads[flags[source[reads]] & PENDING != 0]
+        seen_by: dict[int, int] = {}
+        indeterminate = set(row[flags & PENDING != 0].tolist())
+        candidates = [
+            (int(origin[index]), int(row[origin[index]]), int(row[source[index]])) for index in reads.tolist()
+        ]
+        while candidates:
+            new = {
+                writer: read
+                for read, reader, writer in candidates
+                if writer not in seen_by and (reader not in indeterminate or reader in seen_by)
+            }
+            if not new:
+                break
+            seen_by.update(new)
+            candidates = [
+                (read, reader, writer) for read, reader, writer in candidates if writer not in seen_by
+            ]
+        return seen_by
+
+    @property
+    def has_ambiguous_reads(self) -> bool:
+        return len(self.ambiguous) > 0
+
+    @property
+    def may_miss_pending_write(self) -> bool:
+        """Whether an omitted read may be the only evidence that an indeterminate write took effect."""
+        pending = self.accesses.columns["flags"].astype(np.int64) & PENDING != 0
+        return self.has_ambiguous_reads and bool(pending.any())
+
+    @cached_property
+    def impossible_list(self) -> str | None:
+        """A description of a list read that matches no version, if there is one."""
+        return contradictions.find_impossible_list(AccessExplainer(self.accesses))
+
+    @cached_property
+    def likely_world_doubt(self) -> str | None:
+        """The reason why the likely world is invalid, if it is."""
+        if self.has_ambiguous_reads and len(np.frombuffer(self.likely.unknown()[0], np.int64)) > len(
+            self.thin_air
+        ):
+            return "a read may have seen a compare-and-set whose expected value was never written"
+        return None
+
+    @cached_property
+    def ambiguous(self) -> IntArray:
+        """The reads with several possible sources."""
+        return np.frombuffer(self.certain.unknown()[1], np.int64)
+
+    @cached_property
+    def thin_air(self) -> IntArray:
+        """The reads of values that were never written."""
+        return np.frombuffer(self.certain.unknown()[0], np.int64)
+
+    @cached_property
+    def counts(self) -> dict[str, int]:
+        """The sizes of the certain world: accesses, reads, writes, sessions, keys, ..."""
+        return dict(self.certain.counts())
+
+    def _build_world(self, *, guess: bool) -> _engine.Accesses:
+        accesses, values = self.accesses, self.accesses.history.values
+        offsets, items = np.array(values.offsets, np.int64), np.array(values.items, np.int64)
+        columns = accesses.columns if self.times is None else {**accesses.columns, **self.times.columns}
+        tick = 1 if self.times is None else self.times.ticks_per_ns
+        return _engine.Accesses(columns, offsets, items, initial=accesses.initial, guess=guess, tick=tick)
+
+    def is_aborted_read(self, access: int) -> bool:
+        """Whether a failed operation tried to write the value that this access read."""
+        history = self.accesses.history
+        key, value = (int(self.accesses.columns[name][access]) for name in ("key", "value"))
+        failed = history.outcome == FAIL
+        if history.ordered_in_time:
+            failed &= history.invoked < self.accesses.columns["end"].astype(np.int64)[access]
+        if bool((failed & (history.key == key) & (history.argument == value)).any()):
+            return True
+        if value in self.accesses.rejected_values.get(key, ()):
+            return True
+        micro = history.micro
+        if micro is None:
+            return False
+        is_failed = np.repeat(failed, np.diff(micro.offsets))
+        return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != 0)).any())
+
+    def list_warnings(self, level: str, *, is_violated: bool = False) -> tuple[str, ...]:
+        """List the reasons why a verdict is weaker than it looks. A violation is never vacuous."""
+        counts, warnings = self.counts, []
+        is_vacuous = not (is_violated or self.has_ambiguous_reads or len(self.thin_air))
+        if not counts["reads"]:
+            warnings += ["nothing was read, so no violation was possible"] * is_vacuous
+        elif not counts["writes"]:
+            warnings += ["nothing was written, so no violation was possible"] * is_vacuous
+        else:
+            written = np.unique(self.accesses.columns["key"][self.accesses.columns["write"] != 0])
+            if unwritten := counts["keys"] - len(written):
+                warnings.append(f"no write was recorded for {unwritten:,} of {plural(counts['keys'], 'key')}")
+        if counts["sessions"] == 1:
+            warnings.append("the history has only one process, so no anomaly between processes was possible")
+        if level == "monotonic-writes" and not (counts["evidence"] or is_violated):
+            warnings.append(
+                "monotonic-writes was not tested, as the history does not show the order of writes"
+            )
+        if level == "consistent-prefix" and not (self._has_multi_read_transaction or is_violated):
+            warnings.append("consistent-prefix was not tested, as no operation read two keys")
+        ambiguous_reads = len(self.ambiguous) - self.accesses.failed_comparisons
+        for number, noun, text in (
+            (len(self.thin_air), "read", "returned a value that was never written"),
+            (ambiguous_reads, "read", "may have seen any of several writes of the same value"),
+            (
+                self.accesses.failed_comparisons,
+                "compare-and-set",
+                "failed the comparison, which does not reveal the current value",
+            ),
+            (
+                counts["contradictory"],
+                "key",
+                "with a contradictory version order",
+            ),
+        ):
+            if number > 0:
+                warnings.append(f"{plural(number, noun)} {text}")
+        return tuple(warnings)
+
+    def is_vacuous(self, level: str) -> bool:
+        """Whether the recorded operations could not have violated the level."""
+        counts = self.counts
+        if not (counts["reads"] or self.has_ambiguous_reads or len(self.thin_air)) or not counts["writes"]:
+            return True
+        return (level == "monotonic-writes" and not counts["evidence"]) or (
+            level == "consistent-prefix" and not self._has_multi_read_transaction
+        )
+
+    @cached_property
+    def _has_multi_read_transaction(self) -> bool:
+        reads = self.accesses.columns["row"][self.accesses.columns["write"] == 0].astype(np.int64)
+        return bool((np.bincount(reads, minlength=1) > 1).any())
