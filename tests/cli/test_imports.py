@@ -21,7 +21,10 @@ HEAVY = ("numpy", "networkx", "rich", "z3", "pyarrow", "pandas")
 PICTURES = (
     "dscheck.common.html",
     "dscheck.checker.traces.pictures",
-    "dscheck.consistency.pictures",
+    "dscheck.consistency.reports.page",
+    "dscheck.consistency.reports.cycle",
+    "dscheck.consistency.reports.lattice",
+    "dscheck.consistency.reports.timeline",
 )
 HISTORIES = ("dscheck.histories", "dscheck.consistency")
 MODELS = ("dscheck.checker.notation", "dscheck.checker.rules", "dscheck.checker.search", "dscheck.models")

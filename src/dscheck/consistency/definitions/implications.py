@@ -38,15 +38,15 @@ def implies(strong: str, weak: str, implications: Implications) -> bool:
     reached = {strong, *collect_implied(strong, implications)}
     if weak in reached:
         return True
-    bounds = [bounds.parse(name) for name in reached if name.startswith(_BOUNDED)]
-    if not bounds or not weak.startswith(_BOUNDED):
+    guaranteed = [bounds.parse(name) for name in reached if name.startswith(_BOUNDED)]
+    if not guaranteed or not weak.startswith(_BOUNDED):
         return False
+    versions = min((bound.versions for bound in guaranteed if bound.versions is not None), default=inf)
+    time = min((bound.time for bound in guaranteed if bound.time is not None), default=inf)
     required = bounds.parse(weak)
-    versions = (bound.versions for bound in bounds if bound.versions is not None)
-    times = (bound.time for bound in bounds if bound.time is not None)
-    tightest = (min(versions, default=inf), min(times, default=inf))
-    pairs = zip((required.versions, required.time), tightest, strict=True)
-    return all(limit is None or guaranteed <= limit for limit, guaranteed in pairs)
+    meets_versions = required.versions is None or versions <= required.versions
+    meets_time = required.time is None or time <= required.time
+    return meets_versions and meets_time
 
 
 def propagate_verdicts(level_results: Iterable[LevelResult], implications: Implications) -> list[LevelResult]:

@@ -19,7 +19,7 @@ from dscheck.consistency.linearizability import positions
 from dscheck.consistency.sessions.explanations import describe_cycle_of_rows
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.sets import convergence
-from dscheck.consistency.sessions.sets.chains import Chain, build_chains
+from dscheck.consistency.sessions.sets.chains import Chain, build_chains, find_cycle
 from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead
 from dscheck.consistency.sessions.sets.explanations import SetFormatter
 from dscheck.consistency.sessions.sets.extraction import extract_changes, extract_reads
@@ -145,12 +145,12 @@ def _check_prefix(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Find
     if necessary.anomalies:
         return necessary
     chains = [chain for chain in sets.chains if isinstance(chain, Chain)]
-    if cycle := chains.find_cycle(sets.changes, chains, choose=False):
+    if cycle := find_cycle(sets.changes, chains, choose=False):
         sentence = describe_cycle_of_rows(sets.changes.history, cycle)
         witness = Witness(operations=tuple(sorted(set(cycle))), sentence=sentence)
         everyday = "additions were seen out of order"
         return Finding((sets.build_anomaly(f"not {level.name}", everyday, cycle[0], witness),))
-    if chains.find_cycle(sets.changes, chains, choose=True):
+    if find_cycle(sets.changes, chains, choose=True):
         return Finding(doubt="the verdict depends on which of several additions of one element came first")
     return Finding()
 
