@@ -89,6 +89,7 @@ validation:
 nav:
   - Home: index.md
   - Tutorial:
+      - installation.md
       - tutorial/first-model.md
       - tutorial/first-history.md
       - tutorial/first-log.md
