@@ -18,7 +18,7 @@ EXEMPT = {
     "consistency/caveats/vacuity.py": 1,  # the functions of Jepsen's kafka workload that observe a log
     "histories/formats/columns/functions.py": 1,  # the spellings of a transaction's steps
     "histories/normalize/other_lines.py": 1,  # words that make a line of free text look like an operation
-    "histories/proxies.py": 1,  # the methods of Python's queues
+    "histories/capture/proxies.py": 1,  # the methods of Python's queues
 }
 """The number of lists in a file that classify something else."""
 

@@ -26,7 +26,7 @@ GENERATOR_SCRIPT: Final = """
 import sys
 from dataclasses import replace
 from benchmarks.verify.registers import orders
-from dscheck.histories.formats.plume import write
+from dscheck.histories.formats.academic.plume import write
 from dscheck.histories.values import NIL
 history = orders(transactions=23_000, sessions=25)
 value = history.micro.value.copy()

@@ -85,10 +85,10 @@ if TYPE_CHECKING:
     from dscheck.consistency.verification import Verification
     from dscheck.consistency.verify import verify
     from dscheck.histories.building import Builder
+    from dscheck.histories.capture.recorder import Recorder
     from dscheck.histories.history import History
     from dscheck.histories.mappings.fields import fields_of, parse_value
     from dscheck.histories.reading import read
-    from dscheck.histories.recorder import Recorder
     from dscheck.specifications.specification import Specification
     from dscheck.trace_validation.follow import follow
     from dscheck.trace_validation.readings import Reading, Start
@@ -195,7 +195,7 @@ _MODULE_OF = {
     **dict.fromkeys(("Invoke", "Op", "Return", "mapping"), "dscheck.common.mappings"),
     **dict.fromkeys(("fields_of", "parse_value"), "dscheck.histories.mappings.fields"),
     "History": "dscheck.histories.history",
-    "Recorder": "dscheck.histories.recorder",
+    "Recorder": "dscheck.histories.capture.recorder",
     "read": "dscheck.histories.reading",
     "verify": "dscheck.consistency.verify",
     "Verification": "dscheck.consistency.verification",

@@ -13,7 +13,11 @@ from source_tree import PACKAGE
 
 ADVICE = re.compile(r"""(?<!\{)\{(\w+)=[^{}]*\}|\{\{(\w+)=|format_option\(["'](\w+)""")
 """An option in the `fix` of a HistoryError, or in a call of `format_option`."""
-TEXT_READERS = ("histories/size_limits.py", "histories/files.py", "histories/normalize/text.py")
+TEXT_READERS = (
+    "histories/sources/size_limits.py",
+    "histories/sources/files.py",
+    "histories/normalize/text.py",
+)
 HISTORY_READERS = (*TEXT_READERS, "histories/formats", "histories/normalize", "histories/vocabulary.py")
 
 

@@ -27,7 +27,7 @@ from dscheck import Verdict, Verification, verify
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.out_of_core import verify as driver
-from dscheck.histories import files
+from dscheck.histories.sources import files
 from dscheck.histories.writing import write
 from dscheck.recording.processes import wait_until
 from dscheck.specifications.key_value import UNREAD

@@ -8,8 +8,8 @@ import pytest
 
 from dscheck import Verdict, verify
 from dscheck.histories.building import Builder
+from dscheck.histories.formats.native.merging import merge_histories
 from dscheck.histories.history import FAIL, History, Suspect, select_rows
-from dscheck.histories.merging import merge_histories
 from dscheck.histories.writing import write
 
 

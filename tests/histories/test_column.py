@@ -12,8 +12,8 @@ from typing import Any
 import numpy as np
 import pytest
 
-from dscheck.histories.formats.columns import json_rows
 from dscheck.histories.formats.columns.cells import UNITS, parse_time
+from dscheck.histories.formats.columns.readers import json_rows
 from dscheck.histories.sources.column import MISSING, Column
 from dscheck.histories.sources.encoded_cells import EncodedCells
 from sampling import scale_count

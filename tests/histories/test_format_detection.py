@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import CHUNK_BYTES
 from dscheck.histories.reading import read
+from dscheck.histories.sources.files import CHUNK_BYTES
 
 LONG = "a" * 70_000
 """Longer than the chunk that is read for format detection."""
@@ -90,7 +90,7 @@ def test_truncated_first_line_is_reported_as_line_1(tmp_path: Path) -> None:
 
 
 def test_ambiguous_format_error_names_both(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.histories.formats.limo.recognises", lambda *_: 90)
+    monkeypatch.setattr("dscheck.histories.formats.academic.limo.recognises", lambda *_: 90)
     with pytest.raises(HistoryError, match="the format is ambiguous: jsonl or limo; choose one with format"):
         detect_format(tmp_path, WRITE)
 

@@ -1,6 +1,7 @@
 """The released names of the table reader still work."""
 
-from dscheck.histories.formats.columns import cells, mapping, table, tables
+from dscheck.histories.formats.columns import cells, mapping, table
+from dscheck.histories.formats.columns import reading as tables
 
 
 def test_former_cell_functions_are_aliases():

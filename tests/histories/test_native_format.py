@@ -8,7 +8,7 @@ import pytest
 
 from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.native_header import DATATYPES
+from dscheck.histories.formats.native.header import DATATYPES
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS

@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 from command import dscheck
 from dscheck import verify
 from dscheck.cli import main
-from dscheck.histories import files, size_limits
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.json_names import FieldScanner, scan_fields
 from dscheck.histories.reading import read
-from dscheck.histories.size_limits import SizeLimits, SizeMeter
+from dscheck.histories.sources import files, size_limits
+from dscheck.histories.sources.size_limits import SizeLimits, SizeMeter
 
 LINE = b'{"process": 0, "function": "write", "argument": 1, "call": 1, "return": 2}\n'
 TEXTS = {

@@ -14,8 +14,8 @@ from command import dscheck
 from dscheck import Verdict, read, verify
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.fields import Field, group_rows
-from dscheck.histories.formats.columns.questions import OpenQuestions
-from dscheck.histories.formats.columns.tables import read_exact_table
+from dscheck.histories.formats.columns.inference.questions import OpenQuestions
+from dscheck.histories.formats.columns.reading import read_exact_table
 from dscheck.histories.history import History
 from dscheck.histories.sources.column import MISSING, Column
 

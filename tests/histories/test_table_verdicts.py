@@ -11,7 +11,7 @@ import pytest
 from dscheck import Verdict, verify
 from dscheck.consistency.verification import Verification
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.comma_separated import write
+from dscheck.histories.formats.columns.readers.comma_separated import write
 from dscheck.histories.history import INFO, OK
 from dscheck.histories.reading import read
 

@@ -15,11 +15,10 @@ from hypothesis import strategies as st
 
 from corpus import CORPUS, entries, needs_corpus
 from dscheck.histories.building import Builder
-from dscheck.histories.comparison import list_losses
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import FAIL, INFO, OK, Event, History
 from dscheck.histories.reading import read
-from dscheck.histories.writing import write
+from dscheck.histories.writing import list_losses, write
 from sampling import scale_count
 
 number = st.integers(0, 6) | st.integers(0, 2**64 - 1)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from command import dscheck, popen
-from dscheck.recording.commands import run_commands
+from dscheck.recording.command_faults import run_commands
 from dscheck.recording.processes import wait_until
 from recording.conftest import TIMEOUT_SECONDS
 

@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 from command import dscheck
-from dscheck.recording.systems import mariadb, resolve_system
-from dscheck.recording.systems.connection_errors import find_advice
+from dscheck.recording.systems import resolve_system
+from dscheck.recording.systems.connecting import find_advice
+from dscheck.recording.systems.databases import mariadb
 
 
 def record_at(scheme: str, listener: socket.socket, folder: Path) -> str:

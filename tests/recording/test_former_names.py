@@ -10,8 +10,8 @@ import pytest
 from dscheck.recording import processes
 from dscheck.recording.run import Run
 from dscheck.recording.systems import lines, system
-from dscheck.recording.systems.sqlite import Sqlite
-from dscheck.recording.workloads.counter import Counter
+from dscheck.recording.systems.databases.sqlite import Sqlite
+from dscheck.recording.workloads.objects import Counter
 from dscheck.recording.workloads.workload import Workload
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from command import dscheck
 from dscheck.common.errors import DscheckError
-from dscheck.recording.systems.mariadb import MariaDB
+from dscheck.recording.systems.databases.mariadb import MariaDB
 from recording.available import system_param
 
 pytestmark = system_param("mariadb").marks

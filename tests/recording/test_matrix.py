@@ -18,7 +18,7 @@ from dscheck.recording.matrix.schedules import SCHEDULES, Execution
 from dscheck.recording.matrix.table import compute_rows
 from dscheck.recording.matrix.terminal import format_row
 from dscheck.recording.systems import resolve_database
-from dscheck.recording.systems.sql import SqlSession
+from dscheck.recording.systems.databases.sql import SqlSession
 from recording.available import system_param
 from source_tree import ROOT
 

@@ -11,7 +11,7 @@ from threading import Thread
 import pytest
 
 from dscheck.recording.network.hosts import Host
-from dscheck.recording.systems.nats import NatsSession
+from dscheck.recording.systems.brokers.nats import NatsSession
 from dscheck.recording.systems.system import NoEffect
 
 UNAVAILABLE = {"error": {"code": 503, "err_code": 10008, "description": "temporarily unavailable"}}

@@ -14,7 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.recording.run import Run
 from dscheck.recording.systems import resolve_system
-from dscheck.recording.systems.mariadb import MariaDB
+from dscheck.recording.systems.databases.mariadb import MariaDB
 from dscheck.recording.workloads import load_workload_class
 
 SPECIAL_PARTS = (

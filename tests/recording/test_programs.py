@@ -14,8 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.matrix import table
 from dscheck.recording.processes import find_program
 from dscheck.recording.systems import load_system_class
-from dscheck.recording.systems.programs import Program
-from dscheck.recording.systems.versions import MIN_VERSIONS, require_supported
+from dscheck.recording.systems.programs import MIN_VERSIONS, Program, require_supported
 from recording.available import system_param
 
 

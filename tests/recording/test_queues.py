@@ -11,7 +11,9 @@ import pytest
 
 from dscheck import Recorder, Verdict, read, verify
 from dscheck.recording.processes import descendants, wait_until
-from dscheck.recording.systems import load_system_class, nats, rabbitmq, redis
+from dscheck.recording.systems import load_system_class
+from dscheck.recording.systems.brokers import nats, rabbitmq
+from dscheck.recording.systems.key_value import redis
 from dscheck.recording.systems.system import NoEffect, Session, System
 from recording.available import system_param
 from recording.conftest import TIMEOUT_SECONDS

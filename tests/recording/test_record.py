@@ -27,7 +27,8 @@ from dscheck.recording.processes import (
     wait_until,
 )
 from dscheck.recording.run import Run
-from dscheck.recording.systems import load_system_class, mariadb
+from dscheck.recording.systems import load_system_class
+from dscheck.recording.systems.databases import mariadb
 from dscheck.recording.workloads import load_workload_class
 from recording.available import REQUIREMENTS, system_param
 from recording.conftest import TIMEOUT_SECONDS
@@ -204,9 +205,9 @@ def test_bank_is_checked_for_a_constant_total(name: str, tmp_path: Path, require
 def test_bank_that_ignores_transfers_fails_despite_its_total(tmp_path: Path, require_steps) -> None:
     require_steps(100)
     (workload := tmp_path / "frozen.py").write_text("""
-from dscheck.recording.workloads import bank
-class Frozen(bank.Bank):
-    tables = (*bank.Bank.tables, "CREATE TRIGGER t BEFORE UPDATE ON accounts BEGIN SELECT RAISE(IGNORE); END")
+from dscheck.recording.workloads import applications as app
+class Frozen(app.Bank):
+    tables = (*app.Bank.tables, "CREATE TRIGGER t BEFORE UPDATE ON accounts BEGIN SELECT RAISE(IGNORE); END")
 """)
     load = ("--workload", workload, "--clients", 1, "--for", "0.01s", "--into", tmp_path / "run")
     assert "is not strict-serializable" in dscheck("record", "sqlite", *load, "--verify").output

@@ -18,8 +18,8 @@ from dscheck.recording.processes import wait_until
 from dscheck.recording.recovery import Recovery
 from dscheck.recording.routing import Router
 from dscheck.recording.run import Run
+from dscheck.recording.systems.databases.sqlite import Sqlite
 from dscheck.recording.systems.lines import JsonLinesSystem
-from dscheck.recording.systems.sqlite import Sqlite
 from dscheck.recording.systems.system import NoEffect, NotLeader
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
 from dscheck.recording.workloads.workload import Client

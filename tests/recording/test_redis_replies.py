@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dscheck.recording.systems.resp import RespConnection
+from dscheck.recording.systems.key_value.resp import RespConnection
 from dscheck.recording.systems.system import NoEffect
 
 

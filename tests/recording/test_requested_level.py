@@ -14,7 +14,7 @@ from dscheck.cli.run_check import check_run
 from dscheck.recording.systems import load_system_class
 
 SYSTEM = """
-from dscheck.recording.systems import sqlite
+from dscheck.recording.systems.databases import sqlite
 class Mine(sqlite.Sqlite):
     name = "mine"
     levels = {"read-committed": "BEGIN IMMEDIATE", "fast": "BEGIN IMMEDIATE"}

@@ -11,9 +11,9 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.run import Run
 from dscheck.recording.systems import load_system_class
+from dscheck.recording.systems.brokers.nats import NatsSession
+from dscheck.recording.systems.databases.statements import MARIADB_QUOTED, POSTGRES_QUOTED, to_format_style
 from dscheck.recording.systems.invalid import raise_if_invalid
-from dscheck.recording.systems.nats import NatsSession
-from dscheck.recording.systems.placeholders import MARIADB_QUOTED, POSTGRES_QUOTED, to_format_style
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads import load_workload_class
 from recording.available import system_param

@@ -36,7 +36,7 @@ test.recv(1)
 SYSTEM = """
 import os, sys
 from dscheck.recording.processes import Server, run_setup_command
-from dscheck.recording.systems.sqlite import Sqlite
+from dscheck.recording.systems.databases.sqlite import Sqlite
 
 class Mine(Sqlite):
     requires_single_process = False

@@ -15,7 +15,7 @@ from command import dscheck
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import find_free_port, wait_until
 from dscheck.recording.systems import load_system_class, resolve_system
-from dscheck.recording.systems.etcd_gateway import encode
+from dscheck.recording.systems.key_value.etcd_gateway import encode
 from dscheck.recording.systems.system import NoEffect
 from recording.available import system_param
 from recording.conftest import TIMEOUT_SECONDS
@@ -142,7 +142,7 @@ def test_mariadb_clients_leave_a_read_only_node(name: str) -> None:
 
 @pytest.mark.parametrize("name", [system_param("redis"), system_param("etcd"), system_param("postgres")])
 def test_unrelated_servers_are_refused(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in ("redis_keys", "sql_nodes"):
+    for module in ("key_value.redis_keys", "databases.sql_nodes"):
         monkeypatch.setattr(f"dscheck.recording.systems.{module}.REPLICATION_TIMEOUT_SECONDS", 0)
     with start_cluster(name, 1) as first, start_cluster(name, 1) as second:
         if name == "postgres":

@@ -20,9 +20,9 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, find_free_port, find_program, wait_until
 from dscheck.recording.systems import load_system_class, resolve_system
-from dscheck.recording.systems.etcd_gateway import GatewayConnection, encode, select_prefix
-from dscheck.recording.systems.resp import RespConnection
-from dscheck.recording.systems.schema import SchemaLeftError
+from dscheck.recording.systems.databases.schema import SchemaLeftError
+from dscheck.recording.systems.key_value.etcd_gateway import GatewayConnection, encode, select_prefix
+from dscheck.recording.systems.key_value.resp import RespConnection
 from dscheck.recording.systems.system import NoEffect, open_connection
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
 from recording.available import system_param
@@ -292,7 +292,7 @@ def test_cluster_without_slots_and_replica_are_refused(name: str, tmp_path: Path
 
 @pytest.mark.parametrize("name", [system_param("redis")])
 def test_keys_that_are_left_behind_are_named(name: str, tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr("dscheck.recording.systems.key_space._REMOVAL_TIMEOUT_SECONDS", 0)
+    monkeypatch.setattr("dscheck.recording.systems.key_value.key_space._REMOVAL_TIMEOUT_SECONDS", 0)
     with (
         run_redis(name, tmp_path, port := find_free_port()) as process,
         pytest.raises(SchemaLeftError, match=r"start with dscheck_\w{8}: are left behind"),

@@ -18,11 +18,10 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.matrix import table
 from dscheck.recording.processes import descendants, find_program, wait_until
 from dscheck.recording.systems import load_system_class
-from dscheck.recording.systems.placeholders import POSTGRES_QUOTED
-from dscheck.recording.systems.schema_changes import refuse_schema_change
-from dscheck.recording.systems.search_path import require_one_transaction
-from dscheck.recording.systems.sql import Database, SqlSession
-from dscheck.recording.systems.sqlite import Sqlite
+from dscheck.recording.systems.databases.postgres import require_one_transaction
+from dscheck.recording.systems.databases.sql import Database, SqlSession
+from dscheck.recording.systems.databases.sqlite import Sqlite
+from dscheck.recording.systems.databases.statements import POSTGRES_QUOTED, refuse_schema_change
 from dscheck.recording.systems.urls import find_mariadb_login
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
 from recording.available import system_param
@@ -295,7 +294,7 @@ def test_the_schema_is_dropped_after_its_connection_broke(user_server: Database)
 
 @only_postgres
 def test_a_schema_left_behind_is_named(user_server: Database, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.recording.systems.schema._DROP_TIMEOUT_SECONDS", 0)
+    monkeypatch.setattr("dscheck.recording.systems.databases.schema._DROP_TIMEOUT_SECONDS", 0)
     monkeypatch.setattr(type(user_server), "_drop", lambda _, cursor: cursor.execute("SELECT 1 / 0"))
     for status, *command in ((0, "record", "--for", "0.01s", "--verify"), (4, "matrix", "--times", 1)):
         completed = dscheck(*command, user_server.url, "--isolation", "serializable")

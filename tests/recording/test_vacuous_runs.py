@@ -18,9 +18,9 @@ from dscheck import Recorder, Verdict, read, verify
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import wait_until
 from dscheck.recording.run import Run
+from dscheck.recording.systems.databases.sql import SqlSession
+from dscheck.recording.systems.databases.sqlite import Sqlite
 from dscheck.recording.systems.lines import JsonLinesSystem
-from dscheck.recording.systems.sql import SqlSession
-from dscheck.recording.systems.sqlite import Sqlite
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
 from recording.conftest import TIMEOUT_SECONDS
@@ -103,7 +103,7 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(Recorder, "call", tracking_call)
     monkeypatch.setattr(Run, "_wait_for_first_success", lambda *_: is_done.wait(TIMEOUT_SECONDS))
     monkeypatch.setattr("dscheck.recording.workloads.workload._FILL_BATCH_ROWS", 100)
-    monkeypatch.setattr("dscheck.recording.workloads.lease._MAX_HOLD_SECONDS", 0)
+    monkeypatch.setattr("dscheck.recording.workloads.locks._MAX_HOLD_SECONDS", 0)
     for name in ("run._RECOVERY_TIMEOUT_SECONDS", "run._RECONNECT_SECONDS", "recovery._OVERTIME_SECONDS"):
         monkeypatch.setattr(f"dscheck.recording.{name}", 0)
 
@@ -188,9 +188,9 @@ def test_an_unfinished_run_is_undecided(record, monkeypatch: pytest.MonkeyPatch)
 
 WORKLOAD = """
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.workloads import compare_and_set
+from dscheck.recording.workloads import objects
 
-class Mine(compare_and_set.CompareAndSet):
+class Mine(objects.CompareAndSet):
     def act(self, client):
         with client.call("read"):
             pass

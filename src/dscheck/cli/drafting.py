@@ -17,7 +17,7 @@ from dscheck.cli.writing import check_output_path, is_stdout, write_text
 from dscheck.common.formatting import plural
 from dscheck.common.text import Line
 from dscheck.histories.reading import build_read_options, open_files
-from dscheck.histories.size_limits import size_limits
+from dscheck.histories.sources.size_limits import size_limits
 
 _FLAG: Final = "--draft-mapping"
 _TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")

@@ -20,7 +20,7 @@ from dscheck.common.importing import errors_located_in
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.histories.metadata import NODE_FAILURES
+from dscheck.histories.history import NODE_FAILURES
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path

@@ -23,10 +23,10 @@ from dscheck.consistency.caveats.excuses import EXCUSED
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.function_names import canonicalise_functions
 from dscheck.consistency.verification import Verification
+from dscheck.histories.capture.options import UNKNOWN_EFFECTS, Effect, classify_options
+from dscheck.histories.capture.watched_calls import KEY, WatchedCall, iter_watched, with_all_arguments
 from dscheck.histories.history import FAIL, History
-from dscheck.histories.options import UNKNOWN_EFFECTS, Effect, classify_options
 from dscheck.histories.values import NIL
-from dscheck.histories.watched_calls import KEY, WatchedCall, iter_watched, with_all_arguments
 from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification
 
 _TRIALS_PER_KIND: Final = 20

@@ -29,9 +29,8 @@ from dscheck.consistency.levels import list_implied, resolve
 from dscheck.consistency.reports import terminal
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
-from dscheck.histories.files import describe_progress
-from dscheck.histories.history import History
-from dscheck.histories.metadata import NodeFailure
+from dscheck.histories.history import History, NodeFailure
+from dscheck.histories.sources.files import describe_progress
 
 SCHEMA: Final = VERIFICATION.schema
 """The version of the `to_json` format. A change that would mislead old readers gets a new number."""

@@ -44,7 +44,7 @@ from dscheck.consistency.verification import Verification, build_aborted, build_
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
-from dscheck.histories.size_limits import size_limits
+from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import use_own_functions
 from dscheck.specifications.catalogue import by_name, is_own
 from dscheck.specifications.specification import Specification

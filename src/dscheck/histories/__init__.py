@@ -1,11 +1,11 @@
-"""Histories of real systems as data: the operations of clients, with their results and times."""
+"""Histories of real systems as data: the operations of clients, with their results and times.
 
-# Each module imports only those above it in this list. The checkers are in `dscheck.consistency`.
-#
-#   values        64-bit codes of values
-#   history       operations and the micro-operations of transactions, stored as columns
-#   building      builds a history one operation at a time
-#   validation    well-formedness checks
-#   formats/      a reader for each format, and a writer for some
-#   partitioning  splits a history that does not fit in memory into partitions on disk
-#   statistics/   throughput and latency
+`history` defines the type, and `reading.read` makes one from files:
+
+1. `normalize/` undoes the way in which a file was saved: compression, encoding, log prefixes.
+2. `sources/` splits it into records or columns.
+3. A reader in `formats/`, or the user's function (`mappings/`), makes operations of them.
+4. `unused_columns/` looks for ignored data that may matter, and `validation` checks well-formedness.
+
+`capture/` records a history from Python code instead. The checkers are in `dscheck.consistency`.
+"""

@@ -19,9 +19,9 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.capture.watched_calls import WatchedCall, with_watched
 from dscheck.histories.history import FAIL, NEVER, OK, History, OtherReadings
 from dscheck.histories.values import Codes
-from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.meanings import may_mean, select_names
 
 ERROR: Final = "not-found"

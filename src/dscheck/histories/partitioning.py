@@ -12,7 +12,10 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import Partitioner, cut_records, restore_records
-from dscheck.histories.columns import (
+from dscheck.histories.capture.watched_calls import CallScanner, WatchedCall
+from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
+from dscheck.histories.formats.engine_columns import (
     Columns,
     as_history_errors,
     build_history,
@@ -20,18 +23,14 @@ from dscheck.histories.columns import (
     extract_notes,
     mark_lines,
 )
-from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
-from dscheck.histories.files import CHUNK_BYTES
-from dscheck.histories.formats.draining import expand_drains
-from dscheck.histories.function_table import FUNCTION_TABLE
+from dscheck.histories.formats.jepsen.draining import expand_drains
 from dscheck.histories.history import History
 from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
-from dscheck.histories.size_limits import size_limits
+from dscheck.histories.sources.files import CHUNK_BYTES
+from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.stored_readings import StoredSuspect, export_suspects, restore_suspects
-from dscheck.histories.vocabulary import use_vocabulary
-from dscheck.histories.watched_calls import CallScanner, WatchedCall
+from dscheck.histories.vocabulary import FUNCTION_TABLE, use_vocabulary
 
 _MAX_BUCKETS: Final = 1024
 """Per pass. A billion operations give a million per bucket, and the write buffers take 64 MB."""

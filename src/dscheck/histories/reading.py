@@ -15,12 +15,11 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.mappings import MappingSource
 from dscheck.histories.accounting import with_account
-from dscheck.histories.columns import Parse
 from dscheck.histories.errors import DRAFT_FIX, HistoryError, WrongOption
-from dscheck.histories.files import as_regular_files, is_stream, open_stream, read_head
+from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.mapping import parse_mapping
-from dscheck.histories.formats.columns.questions import OpenQuestions
-from dscheck.histories.formats.maelstrom import with_workload, with_workload_of_sample
+from dscheck.histories.formats.engine_columns import Parse
+from dscheck.histories.formats.jepsen.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
 from dscheck.histories.normalize.archives import has_archive_magic
 from dscheck.histories.normalize.folders import (
@@ -31,8 +30,9 @@ from dscheck.histories.normalize.folders import (
 )
 from dscheck.histories.normalize.stage import Stage
 from dscheck.histories.normalize.text import check_encoding
-from dscheck.histories.size_limits import size_limits
+from dscheck.histories.sources.files import as_regular_files, is_stream, open_stream, read_head
 from dscheck.histories.sources.records import ReadOptions
+from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import Names, Pairs, use_vocabulary
 
@@ -44,24 +44,24 @@ _PYTHON_DICT: Final = re.compile(rb"\A[^{]*+\{'\w++': ")
 
 FORMATS: Final[tuple[str, ...]] = (
     "dscheck.histories.formats.native",
-    "dscheck.histories.formats.jepsen_edn",
-    "dscheck.histories.formats.jepsen_json",
-    "dscheck.histories.formats.jepsen_log",
-    "dscheck.histories.formats.etcd",
-    "dscheck.histories.formats.dbcop",
-    "dscheck.histories.formats.cobra",
-    "dscheck.histories.formats.plume",
-    "dscheck.histories.formats.awdit",
-    "dscheck.histories.formats.limo",
-    "dscheck.histories.formats.polylin",
-    "dscheck.histories.formats.timekiller",
-    "dscheck.histories.formats.columns.comma_separated",
-    "dscheck.histories.formats.columns.json_rows",
-    "dscheck.histories.formats.columns.spans",
-    "dscheck.histories.formats.columns.workbook",
-    "dscheck.histories.formats.columns.parquet",
-    "dscheck.histories.formats.columns.sqlite",
-    "dscheck.histories.formats.columns.duckdb",
+    "dscheck.histories.formats.jepsen.edn",
+    "dscheck.histories.formats.jepsen.json",
+    "dscheck.histories.formats.jepsen.log",
+    "dscheck.histories.formats.etcd.reading",
+    "dscheck.histories.formats.academic.dbcop",
+    "dscheck.histories.formats.academic.cobra",
+    "dscheck.histories.formats.academic.plume",
+    "dscheck.histories.formats.academic.awdit",
+    "dscheck.histories.formats.academic.limo",
+    "dscheck.histories.formats.academic.polylin",
+    "dscheck.histories.formats.academic.timekiller",
+    "dscheck.histories.formats.columns.readers.comma_separated",
+    "dscheck.histories.formats.columns.readers.json_rows",
+    "dscheck.histories.formats.columns.readers.spans",
+    "dscheck.histories.formats.columns.readers.workbook",
+    "dscheck.histories.formats.columns.readers.parquet",
+    "dscheck.histories.formats.columns.readers.sqlite",
+    "dscheck.histories.formats.columns.readers.duckdb",
 )
 """The format modules, which are imported on demand. Each defines:
 
@@ -273,7 +273,7 @@ def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, An
 
 def _read_tables(paths: Sequence[Path], format: str | None, options: dict[str, Any]) -> History:
     """Read one table from several files, each in its own format."""
-    from dscheck.histories.formats.columns.table_files import read_rows  # slow to import
+    from dscheck.histories.formats.columns.reading import read_rows  # slow to import
 
     modules = [_select_format(path, format, options, is_split=True) for path in paths]
     parts = []

@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
-from dataclasses import replace
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Any, Final
 
+import numpy as np
+import numpy.typing as npt
+
 from dscheck.common.files import atomic_write
-from dscheck.histories.comparison import list_losses
+from dscheck.histories.capture.options import without_options
+from dscheck.histories.capture.watched_calls import iter_watched
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.history import History
+from dscheck.histories.history import FAIL, NEVER, OK, READ, History, select_rows
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
-from dscheck.histories.options import without_options
 from dscheck.histories.reading import format_module, formats
-from dscheck.histories.watched_calls import iter_watched
+from dscheck.histories.values import COMPOUND
 
 _FORMAT_BY_SUFFIX: Final = {
     ".csv": "csv",
@@ -127,3 +131,181 @@ def _infer_format(path: Path) -> str:
             f"cannot infer a format from the name {path.name}", fix="specify one with {format=}"
         )
     return name
+
+
+def list_losses(before: History, after: History) -> list[str]:
+    """Describe the information that `before` has and `after` lacks. Empty if every checker treats them alike.
+
+    These are not compared: unobservable row order, times that `before` lacks, results of operations that did
+    not return, the reads of aborted transactions, and the grouping of aborted writes into transactions.
+    """
+    lost = []
+    if before.micro is not None and after.micro is not None:
+        if _count_aborted_writes(before) != _count_aborted_writes(after):
+            lost.append("aborted writes")
+        before, after = _without_failed(before), _without_failed(after)
+    if len(before) != len(after) and len(after) == int((before.outcome != FAIL).sum()):
+        lost.append("the failed operations")
+        before = _without_failed(before)
+    if len(before) != len(after):
+        return [*lost, f"{abs(len(before) - len(after)):,} operations"]
+    if before.ordered_in_time and not after.ordered_in_time:
+        lost.append("the real-time order of the operations")
+    timed = before.ordered_in_time and after.ordered_in_time
+    pair = _AlignedHistories(before, after, *_align_rows(before, after, timed=timed))
+    if timed and not (_rank_events(before) == _rank_events(after)).all():
+        lost.append("the order of the events")
+    lost += pair.diff_columns()
+    lost += pair.diff_transactions()
+    if any(before.hints.get(name) != after.hints.get(name) for name in ("initial", "partial")):
+        lost.append("the initial values of the registers")
+    if before.events and not after.events:
+        lost.append("the faults")
+    return lost
+
+
+def _align_rows(
+    before: History, after: History, *, timed: bool
+) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
+    """Return the rows of both histories in corresponding order: by invocation if `timed`, else by session.
+
+    Sessions are matched by name, or by order of first appearance if the names differ.
+    """
+    orders = [np.argsort(history.invoked, kind="stable") for history in (before, after)]
+    if timed:
+        return orders[0], orders[1]
+    processes = [before.process[orders[0]], _translate_codes(before, after, after.process[orders[1]])]
+    if not np.array_equal(np.unique(processes[0]), np.unique(processes[1])):
+        processes = [_number_by_appearance(codes) for codes in processes]
+    first, second = (
+        order[np.argsort(codes, kind="stable")] for order, codes in zip(orders, processes, strict=True)
+    )
+    return first, second
+
+
+def _translate_codes(target: History, source: History, codes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
+    """Convert value codes of `source` into those of `target`."""
+    interned = np.unique(codes[codes >= COMPOUND])
+    if not len(interned):
+        return codes
+    translated = np.array([target.values.code(source.values.value(int(code))) for code in interned], np.int64)
+    index = np.minimum(np.searchsorted(interned, codes), len(interned) - 1)
+    return np.where(codes >= COMPOUND, translated[index], codes)
+
+
+def _number_by_appearance(codes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
+    """Replace each code with its rank in order of first appearance."""
+    _, first, inverse = np.unique(codes, return_index=True, return_inverse=True)
+    rank = np.empty(len(first), np.int64)
+    rank[np.argsort(first)] = np.arange(len(first))
+    return rank[inverse]
+
+
+def _rank_events(history: History) -> npt.NDArray[np.int64]:
+    """Return the rank among all events of each invocation, then of each completion (-1 if there is none)."""
+    positions = np.concatenate([np.sort(history.invoked), history.returned[np.argsort(history.invoked)]])
+    is_recorded = positions != NEVER
+    ranks = np.full(len(positions), -1, np.int64)
+    ranks[np.flatnonzero(is_recorded)[np.argsort(positions[is_recorded], kind="stable")]] = np.arange(
+        int(is_recorded.sum())
+    )
+    return ranks
+
+
+def _count_aborted_writes(history: History) -> Counter[tuple[Any, ...]]:
+    """Return the writes of aborted transactions as a multiset."""
+    micro = history.micro
+    if micro is None:
+        return Counter()
+    owner = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
+    writes = np.flatnonzero((history.outcome[owner] == FAIL) & (micro.kind != READ))
+    value = history.values.value
+    columns = (micro.kind[writes], micro.key[writes], micro.value[writes])
+    return Counter(
+        (int(kind), repr(value(key)), repr(value(written)))
+        for kind, key, written in zip(*columns, strict=True)
+    )
+
+
+def _without_failed(history: History) -> History:
+    return select_rows(history, history.outcome != FAIL)
+
+
+@dataclass(frozen=True, slots=True)
+class _AlignedHistories:
+    """Two histories, where `rows[i]` and `rows_after[i]` are the same operation."""
+
+    before: History
+    after: History
+    rows: npt.NDArray[np.int64]
+    rows_after: npt.NDArray[np.int64]
+
+    def diff_columns(self) -> Iterator[str]:
+        """Yield the differences outside transactions."""
+        before, after = self.before, self.after
+        if not self._has_same_values("process"):
+            processes = [_number_by_appearance(history.process[rows]) for history, rows in self._sides()]
+            yield (
+                "the names of the processes"
+                if (processes[0] == processes[1]).all()
+                else "the assignment of operations to processes"
+            )
+        names = [
+            np.array(history.functions, object)[history.function[rows]] for history, rows in self._sides()
+        ]
+        if not (names[0] == names[1]).all():
+            yield "the names of the functions"
+        if not (before.outcome[self.rows] == after.outcome[self.rows_after]).all():
+            yield "the outcomes"
+        is_ok = before.outcome[self.rows] == OK
+        for name, mask in (("key", True), ("argument", True), ("result", is_ok)):
+            if not self._has_same_values(name, mask):
+                yield f"the {name}s"
+        for columns, description in (
+            (("invoke_time", "return_time"), "the times"),
+            (("begin_stamp", "commit_stamp"), "the database's timestamps"),
+        ):
+            if not all(self._has_same_numbers(name) for name in columns):
+                yield description
+
+    def diff_transactions(self) -> Iterator[str]:
+        """Yield the differences inside transactions, ignoring the reads of those that are not OK."""
+        steps = [_collect_steps(history, rows) for history, rows in self._sides()]
+        (sizes, kind, key, value), (sizes_after, kind_after, key_after, value_after) = steps
+        same = len(sizes) == len(sizes_after) and bool((sizes == sizes_after).all())
+        if not same or not (kind == kind_after).all():
+            yield "operations inside transactions"
+        elif not (key == _translate_codes(self.before, self.after, key_after)).all():
+            yield "the keys inside transactions"
+        elif not (value == _translate_codes(self.before, self.after, value_after)).all():
+            yield "the values inside transactions"
+
+    def _sides(self) -> tuple[tuple[History, npt.NDArray[np.int64]], ...]:
+        return (self.before, self.rows), (self.after, self.rows_after)
+
+    def _has_same_values(self, name: str, mask: npt.NDArray[np.bool_] | bool = True) -> bool:
+        first = getattr(self.before, name)[self.rows]
+        second = _translate_codes(self.before, self.after, getattr(self.after, name)[self.rows_after])
+        return bool(((first == second) | ~np.asarray(mask)).all())
+
+    def _has_same_numbers(self, name: str) -> bool:
+        """Return whether an optional column is unchanged, or was absent before."""
+        first, second = getattr(self.before, name), getattr(self.after, name)
+        if first is None:
+            return True
+        return second is not None and bool((first[self.rows] == second[self.rows_after]).all())
+
+
+def _collect_steps(history: History, rows: npt.NDArray[np.int64]) -> tuple[npt.NDArray[np.int64], ...]:
+    """Return the count of compared steps per row, then their kinds, keys and values in row order."""
+    micro = history.micro
+    if micro is None:
+        return np.zeros(len(rows), np.int64), *([np.zeros(0, np.int64)] * 3)
+    sizes = np.diff(micro.offsets)
+    owner = np.repeat(np.arange(len(sizes)), sizes)
+    rank = np.empty(len(rows), np.int64)
+    rank[rows] = np.arange(len(rows))
+    order = np.argsort(rank[owner], kind="stable")
+    order = order[(micro.kind[order] != READ) | (history.outcome[owner[order]] == OK)]
+    counts = np.bincount(rank[owner[order]], minlength=len(rows))
+    return counts, micro.kind[order].astype(np.int64), micro.key[order], micro.value[order]

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.files import atomic_write
-from dscheck.histories.metadata import NODE_FAILURES, NodeFailure
+from dscheck.histories.history import NODE_FAILURES, NodeFailure
 from dscheck.recording.faults import suggest_remedy
 from dscheck.recording.workloads.workload import Progress, allocate_shared
 

@@ -7,8 +7,6 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Final
 
-from dscheck.recording.processes import find_program
-
 _SHARED_MEMORY: Final = Path("/dev/shm")
 
 
@@ -18,9 +16,8 @@ class Clock:
     Programs that bypass libc, such as those written in Go, still see the real time.
     """
 
-    def __init__(self) -> None:
-        """Raises DscheckError if libfaketime is not installed."""
-        library = find_program("libfaketime.so.1", "usr/lib/*/faketime", package="libfaketime")
+    def __init__(self, library: Path) -> None:
+        """`library` is the path of libfaketime."""
         self._file = NamedTemporaryFile(prefix="dscheck-clock-")  # noqa: SIM115 - it is closed by `close`
         os.chmod(self._file.name, 0o644)  # servers may run as another user
         self.set_offset(0)

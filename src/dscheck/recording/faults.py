@@ -10,12 +10,13 @@ from time import sleep
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.histories.recorder import Recorder
+from dscheck.histories.capture.recorder import Recorder
 from dscheck.recording.clocks import Clock
 from dscheck.recording.disks import count_delayed_syncs, delay_syncs, require_strace
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.network.proxies import ProxyNetwork
+from dscheck.recording.processes import find_program
 from dscheck.recording.systems.system import System
 
 POWER: Final = "power"
@@ -157,7 +158,8 @@ def create_network(faults: Sequence[str], system_type: type[System], size: int) 
             raise DscheckError(
                 f"{clock_faults[0]} is not possible: {system_type.name} does not support clock skew"
             )
-        clocks = [Clock() for _ in range(size)]
+        library = find_program("libfaketime.so.1", "usr/lib/*/faketime", package="libfaketime")
+        clocks = [Clock(library) for _ in range(size)]
     network = _choose_network(faults, system_type, size)
     for host, clock in zip(network.hosts, clocks, strict=False):
         host.clock = clock

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from dscheck.histories.metadata import NodeFailure
+from dscheck.histories.history import NodeFailure
 from dscheck.recording.systems.system import System
 from dscheck.recording.systems.urls import split_nodes
 

@@ -25,7 +25,7 @@ def load_class(name: str, built_in: Mapping[str, str], package: str, base: str) 
     """
 
     def load(qualified_name: str) -> Any:
-        module, _, class_name = qualified_name.partition(".")
+        module, _, class_name = qualified_name.rpartition(".")
         return getattr(import_module(f"{package}.{module}"), class_name)
 
     if ".py" in name:

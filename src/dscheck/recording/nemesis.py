@@ -8,7 +8,7 @@ from random import Random
 
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
-from dscheck.histories.recorder import Recorder
+from dscheck.histories.capture.recorder import Recorder
 from dscheck.recording.accounting import WAIT_LONGER, Evidence, Injection
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault, HealError

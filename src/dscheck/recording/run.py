@@ -18,8 +18,8 @@ from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
-from dscheck.histories.metadata import NODE_FAILURES
-from dscheck.histories.recorder import Recorder, SharedRecorder
+from dscheck.histories.capture.recorder import Recorder, SharedRecorder
+from dscheck.histories.history import NODE_FAILURES
 from dscheck.recording.accounting import Evidence, build_initial_header, store_account
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
@@ -29,8 +29,8 @@ from dscheck.recording.nemesis import Nemesis
 from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
 from dscheck.recording.recovery import Recovery
 from dscheck.recording.routing import Router
+from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.invalid import raise_if_invalid
-from dscheck.recording.systems.schema import SchemaLeftError
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import get_workload_name
 from dscheck.recording.workloads.workload import Client, Progress, Workload, has_final_read, is_built_in

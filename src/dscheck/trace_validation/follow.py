@@ -20,11 +20,11 @@ from dscheck.common.limits import Budget, enforce_limits
 from dscheck.common.mappings import MappingOptions, get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.spelling import suggest
-from dscheck.histories.files import STANDARD_INPUT, as_regular_files
 from dscheck.histories.normalize.folders import extract_archives, list_files
 from dscheck.histories.normalize.text import check_encoding
-from dscheck.histories.size_limits import size_limits
+from dscheck.histories.sources.files import STANDARD_INPUT, as_regular_files
 from dscheck.histories.sources.records import ReadOptions
+from dscheck.histories.sources.size_limits import size_limits
 from dscheck.trace_validation.derived_sets import memoize_derived_sets
 from dscheck.trace_validation.events import bind_mapping, find_mapping
 from dscheck.trace_validation.follower import follow_logs

@@ -14,7 +14,7 @@ from typing import Any, Final
 from command import dscheck
 from dscheck import Verdict, Verification, read, verify
 from dscheck.recording.systems import SYSTEMS, load_system_class
-from dscheck.recording.systems.sql import Database
+from dscheck.recording.systems.databases.sql import Database
 from dscheck.recording.systems.system import System
 from dscheck.recording.workloads import load_workload_class
 

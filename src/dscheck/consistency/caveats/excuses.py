@@ -13,8 +13,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated
+from dscheck.histories.capture.options import mark_excused
 from dscheck.histories.history import SCAN, Suspect, select_rows
-from dscheck.histories.options import mark_excused
 
 EXCUSED: Final = "the apparent violation may be due to"
 Check = Callable[[Interpretation], Iterable[LevelResult]]

@@ -9,7 +9,7 @@ import numpy as np
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import bounds
 from dscheck.consistency.level_result import LevelResult
-from dscheck.histories.formats.columns.times import UNIT_NAMES
+from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES
 from dscheck.histories.history import NEVER, History
 
 

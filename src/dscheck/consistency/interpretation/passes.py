@@ -29,9 +29,9 @@ from dscheck.consistency.interpretation.initial_values import (
 from dscheck.consistency.interpretation.locks import warn_of_foreign_release
 from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.request import Request
+from dscheck.histories.capture.options import Excuse
 from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, OK, History
-from dscheck.histories.options import Excuse
 from dscheck.histories.values import NIL
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same

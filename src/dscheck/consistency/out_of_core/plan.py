@@ -15,13 +15,13 @@ from dscheck.consistency.interpretation.acknowledgements import OtherPartitionRe
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
+from dscheck.histories.capture.options import Effect, classify_options
+from dscheck.histories.capture.watched_calls import KEY, with_watched
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.maelstrom import UNDETECTED
+from dscheck.histories.formats.jepsen.maelstrom import UNDETECTED
 from dscheck.histories.history import OK, History
-from dscheck.histories.options import Effect, classify_options
 from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
 from dscheck.histories.values import NIL
-from dscheck.histories.watched_calls import KEY, with_watched
 from dscheck.specifications.catalogue import by_name, is_own
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.specification import Specification

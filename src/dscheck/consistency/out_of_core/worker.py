@@ -32,7 +32,7 @@ from dscheck.consistency.out_of_core.plan import (
 )
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
-from dscheck.histories.formats.maelstrom import infer_workload
+from dscheck.histories.formats.jepsen.maelstrom import infer_workload
 from dscheck.histories.history import History
 from dscheck.histories.partitioning import Partition
 from dscheck.specifications.catalogue import is_own

@@ -12,7 +12,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
-from dscheck.histories.files import read_chunks
+from dscheck.histories.sources.files import read_chunks
 
 NATIVE_FIELDS: Final = frozenset(
     {"dscheck", "function", "argument", "result", "key", "call", "return", "event", "txn"}

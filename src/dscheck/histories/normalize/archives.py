@@ -11,8 +11,8 @@ from pathlib import Path, PurePosixPath
 from typing import IO, TYPE_CHECKING, Final
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import CHUNK_BYTES, read_decompressed
-from dscheck.histories.size_limits import current_limits
+from dscheck.histories.sources.files import CHUNK_BYTES, read_decompressed
+from dscheck.histories.sources.size_limits import current_limits
 
 if TYPE_CHECKING:
     from zipfile import ZipFile

@@ -15,8 +15,8 @@ from dscheck.common.account import Omission
 from dscheck.common.stored import RUN
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import read_decompressed
 from dscheck.histories.normalize.archives import ZIP_MAGIC, extract, has_archive_magic, is_workbook
+from dscheck.histories.sources.files import read_decompressed
 
 Scorer = Callable[[Path], int]
 """Returns the highest score that any format gives a file."""

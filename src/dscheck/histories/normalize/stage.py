@@ -12,8 +12,9 @@ from typing import Final
 
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.files import normalised_by, peek
-from dscheck.histories.formats import awdit, jepsen_edn, jepsen_log, limo, plume, polylin
+from dscheck.histories.formats.academic import awdit, limo, plume, polylin
+from dscheck.histories.formats.jepsen import edn as jepsen_edn
+from dscheck.histories.formats.jepsen import log as jepsen_log
 from dscheck.histories.history import History
 from dscheck.histories.normalize.docker import is_docker_log, unwrap_docker_log
 from dscheck.histories.normalize.lines import drop_matching
@@ -22,6 +23,7 @@ from dscheck.histories.normalize.loggers import drop_titles, rename_logger
 from dscheck.histories.normalize.objects import EDN, JSON, ObjectExtractor, parse_json_object
 from dscheck.histories.normalize.report import Report, list_omissions
 from dscheck.histories.normalize.text import check_encoding, is_binary, normalise_text
+from dscheck.histories.sources.files import normalised_by, peek
 from dscheck.histories.sources.rows import find_header, is_header
 
 _HEAD_BYTES: Final = 1 << 16

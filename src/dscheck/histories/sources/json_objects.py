@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import read_text
 from dscheck.histories.formats.columns.cells import DECODER
+from dscheck.histories.sources.files import read_text
 
 Object = dict[str, Any]
 

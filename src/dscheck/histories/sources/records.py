@@ -17,27 +17,25 @@ from typing import Any, Final, NamedTuple
 from dscheck._engine import RecordParser
 from dscheck.common.account import Account, Guess
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.files import is_stream, peek, read_decompressed
 from dscheck.histories.normalize.docker import is_docker_log, unwrap_docker_log
 from dscheck.histories.normalize.lines import drop_matching, iter_blocks
 from dscheck.histories.normalize.logfmt import find_pairs, parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
 from dscheck.histories.normalize.text import is_binary, normalise_text
+from dscheck.histories.sources.files import is_stream, peek, read_decompressed
 from dscheck.histories.sources.json_paths import find_items, iter_fields, list_record_paths
 from dscheck.histories.sources.rows import Header, find_header, take_first_line
-from dscheck.histories.sources.spaced_tables import (
-    has_fixed_widths,
-    is_w3c_log,
-    iter_fixed_width_records,
-    iter_w3c_records,
-)
 from dscheck.histories.sources.table_records import (
     SKIP_FIX,
     Record,
     detect_header,
+    has_fixed_widths,
+    is_w3c_log,
+    iter_fixed_width_records,
     iter_loaded_records,
     iter_text_records,
+    iter_w3c_records,
     load_binary_table,
 )
 

@@ -17,11 +17,11 @@ from typing import Final, NamedTuple
 from dscheck._engine import TableSplitter
 from dscheck.common.formatting import plural
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import read_lines
 from dscheck.histories.formats.columns.mapping import ROLES, assign_roles, is_history
 from dscheck.histories.normalize.other_lines import IGNORE_FIX, Vocabulary, drop_other_line, refuse_line
 from dscheck.histories.normalize.report import REPEATED_HEADER, Report
 from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.files import read_lines
 from dscheck.histories.sources.splitting import split_file
 
 Row = tuple[int, list[str]]

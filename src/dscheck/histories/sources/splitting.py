@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dscheck._engine import TableSplitter
-from dscheck.histories.files import read_chunks
 from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.files import read_chunks
 
 
 class Split(NamedTuple):

@@ -22,7 +22,7 @@ from dscheck.histories.accounting import name_omission, with_account
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import History, OtherReadings, Suspect
 from dscheck.histories.sources.column import Column
-from dscheck.histories.unused_columns import clocks, codes, flags, parameters, versions
+from dscheck.histories.unused_columns import clocks, flags, parameters, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
 from dscheck.histories.unused_columns.sample import MIN_EPOCH, Sample, Sampler
@@ -36,7 +36,7 @@ _DETECTORS: Final = (
     clocks.find_other_order,
     parameters.find_result,
     flags.find_outcome,
-    codes.find_status_codes,
+    flags.find_status_codes,
     flags.find_errors,
     flags.find_misses,
     flags.find_hits,

@@ -21,7 +21,7 @@ from dscheck.recording.matrix.schedules import (
     Rows,
     Schedule,
 )
-from dscheck.recording.systems.sql import Database, SqlSession, count_changed_rows
+from dscheck.recording.systems.databases.sql import Database, SqlSession, count_changed_rows
 from dscheck.recording.systems.system import NoEffect
 
 _BLOCKED_AFTER_SECONDS: Final = 0.2

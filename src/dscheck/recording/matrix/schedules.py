@@ -6,12 +6,12 @@ starts with two rows: id 1 has the value 10, and id 2 has the value 20.
 
 from __future__ import annotations
 
+import sqlite3
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
-from itertools import pairwise
+from itertools import pairwise, permutations
 from typing import Any, Final
-
-from dscheck.recording.matrix.serial_orders import is_serializable
 
 Rows = tuple[tuple[Any, ...], ...]
 Steps = Sequence[tuple[int, str]]
@@ -314,3 +314,27 @@ SCHEDULES: Final = (
         mutant="TrustsWhoOnlyReads",
     ),
 )
+
+
+def is_serializable(execution: Execution, initial_rows: Mapping[int, int]) -> bool:
+    """Return whether some serial order gives the same reads, the same row counts and the same final table."""
+    return any(_explains(order, execution, initial_rows) for order in permutations(execution.committed))
+
+
+def _explains(order: Sequence[int], execution: Execution, initial_rows: Mapping[int, int]) -> bool:
+    """Run the transactions one after another on a table in memory, and compare every result."""
+    with closing(sqlite3.connect(":memory:", isolation_level=None)) as reference:
+        reference.execute("CREATE TABLE test (id INTEGER PRIMARY KEY, value INTEGER)")
+        reference.executemany("INSERT INTO test VALUES (?, ?)", initial_rows.items())
+        for transaction in order:
+            reference.execute("BEGIN")
+            for step, (number, statement) in enumerate(execution.steps, 1):
+                if number != transaction:
+                    continue
+                cursor = reference.execute(statement)
+                if statement.startswith("SELECT"):
+                    if dict(cursor) != execution.rows_read(step):
+                        return False
+                elif execution.row_counts.get(step, cursor.rowcount) != cursor.rowcount:
+                    return False
+        return dict(reference.execute("SELECT id, value FROM test")) == execution.final_rows

@@ -16,7 +16,7 @@ from dscheck.recording.matrix import page
 from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
 from dscheck.recording.matrix.execution import execute_schedule, require_connections
 from dscheck.recording.matrix.schedules import SCHEDULES, Execution, Schedule
-from dscheck.recording.systems.sql import Database
+from dscheck.recording.systems.databases.sql import Database
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from dscheck.common.errors import DscheckError
-
-if TYPE_CHECKING:
-    from dscheck.recording.clocks import Clock
+from dscheck.recording.clocks import Clock
 
 T = TypeVar("T")
 

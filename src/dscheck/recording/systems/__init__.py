@@ -1,4 +1,4 @@
-"""The systems that can be recorded, one module for each."""
+"""The systems that can be recorded, and their lookup by name or URL. `system` has the base classes."""
 
 from __future__ import annotations
 
@@ -10,25 +10,25 @@ from dscheck.recording.lookup import load_class
 from dscheck.recording.systems.urls import parse_url
 
 if TYPE_CHECKING:
-    from dscheck.recording.systems.sql import Database
+    from dscheck.recording.systems.databases.sql import Database
     from dscheck.recording.systems.system import System
 
 SYSTEMS: Final = {
-    "sqlite": "sqlite.Sqlite",
-    "duckdb": "duckdb.DuckDB",
-    "postgres": "postgres.Postgres",
-    "postgres-replica": "postgres_replica.Replicated",
-    "mariadb": "mariadb.MariaDB",
-    "mysql": "mysql.MySQL",
-    "etcd": "etcd.Etcd",
-    "zookeeper": "zookeeper.ZooKeeper",
-    "redis": "redis.Redis",
-    "redis-sentinel": "redis.Sentinel",
-    "valkey": "redis.Valkey",
-    "memcached": "memcached.Memcached",
-    "nats": "nats.Nats",
-    "rabbitmq": "rabbitmq.RabbitMQ",
-    "kafka": "kafka.Kafka",
+    "sqlite": "databases.sqlite.Sqlite",
+    "duckdb": "databases.duckdb.DuckDB",
+    "postgres": "databases.postgres.Postgres",
+    "postgres-replica": "databases.postgres_replica.Replicated",
+    "mariadb": "databases.mariadb.MariaDB",
+    "mysql": "databases.mariadb.MySQL",
+    "etcd": "key_value.etcd.Etcd",
+    "zookeeper": "key_value.zookeeper.ZooKeeper",
+    "redis": "key_value.redis.Redis",
+    "redis-sentinel": "key_value.redis.Sentinel",
+    "valkey": "key_value.redis.Valkey",
+    "memcached": "key_value.memcached.Memcached",
+    "nats": "brokers.nats.Nats",
+    "rabbitmq": "brokers.rabbitmq.RabbitMQ",
+    "kafka": "brokers.kafka.Kafka",
 }
 """Maps each name to `module.Class` in this package."""
 
@@ -60,7 +60,7 @@ def resolve_system(target: str) -> tuple[type[System], str]:
 
 def resolve_database(target: str) -> tuple[type[Database], str]:
     """Like `resolve_system`, but raise DscheckError unless the system is a single-node SQL database."""
-    from dscheck.recording.systems.sql import Database
+    from dscheck.recording.systems.databases.sql import Database
 
     system, url = resolve_system(target)
     if not issubclass(system, Database):

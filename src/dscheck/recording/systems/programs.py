@@ -1,4 +1,7 @@
-"""The program of a server: the one that the user chose, else the one on the PATH, else Debian's."""
+"""Find the program of a server, and check that its version is supported.
+
+The program is the one that the user chose, else the one on the PATH, else Debian's.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,6 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import find_program, is_service_wrapper
-from dscheck.recording.systems.versions import require_supported
 
 _VERSION_TIMEOUT_SECONDS: Final = 20.0
 _VERSION_PATTERNS: Final = {
@@ -105,3 +107,35 @@ def read_version(program: Path) -> str:
         ).stdout
         return os.fsdecode(output).replace(str(program.resolve()), "").replace(str(program), "")
     return ""
+
+
+MIN_VERSIONS: Final = {
+    "SQLite": "3.24",
+    "DuckDB": "1.0",
+    "PostgreSQL": "13",  # wal_keep_size
+    "MariaDB": "10.6",  # SKIP LOCKED
+    "MySQL": "8.0",  # SKIP LOCKED
+    "etcd": "3.4",  # the JSON gateway at /v3
+    "ZooKeeper": "3.5",
+    "Redis": "6.2",  # XAUTOCLAIM, and exclusive ranges
+    "Valkey": "7.2",  # its first release
+    "memcached": "1.5",
+    "NATS": "2.9",  # direct reads
+    "RabbitMQ": "3.10",
+    "Kafka": "4.0",
+}
+"""Keyed by the first word of `System.version`."""
+
+
+def require_supported(product_version: str, source: str = "") -> None:
+    """Raise DscheckError if a version such as "Redis 6.0.16" is too old. `source` is its program or URL."""
+    product, _, version = product_version.partition(" ")
+    numbers, minimum = _parse(version), MIN_VERSIONS.get(product, "")
+    if numbers and numbers < _parse(minimum):
+        place = f" ({source})" if source else ""
+        raise DscheckError(f"{product_version}{place} is too old: use {product} {minimum} or later")
+
+
+def _parse(version: str) -> list[int]:
+    match = re.match(r"v?(\d+(?:\.\d+)*)", version)
+    return [*map(int, match[1].split("."))] if match else []

@@ -22,8 +22,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, interrupt_once
-from dscheck.recording.systems.programs import Program
-from dscheck.recording.systems.versions import require_supported
+from dscheck.recording.systems.programs import Program, require_supported
 
 REQUEST_TIMEOUT_SECONDS: Final = 1.0
 """A client's time limit for connecting, and for each reply."""

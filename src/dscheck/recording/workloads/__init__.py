@@ -1,4 +1,4 @@
-"""Workloads, which generate the operations of clients. There is one module for each."""
+"""Workloads, which generate the operations of clients, and their lookup by name."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ if TYPE_CHECKING:
     from dscheck.recording.workloads.workload import Workload
 
 WORKLOADS: Final = {
-    "append": "append.Append",
-    "registers": "registers.Registers",
-    "lost-update": "lost_update.LostUpdate",
-    "write-skew": "write_skew.WriteSkew",
-    "long-fork": "long_fork.LongFork",
-    "bank": "bank.Bank",
-    "counter": "counter.Counter",
-    "set": "elements.Elements",
-    "sorted-set": "sorted_set.SortedSet",
-    "cas": "compare_and_set.CompareAndSet",
-    "read-your-writes": "read_your_writes.ReadYourWrites",
-    "phantom": "phantom.Phantom",
-    "lock": "lock.Lock",
-    "lease": "lease.Lease",
-    "unique-ids": "unique_ids.UniqueIds",
-    "rate-limiter": "rate_limiter.RateLimiter",
-    "payments": "payments.Payments",
-    "queue": "queue.Queue",
-    "outbox": "outbox.Outbox",
-    "log": "log.Log",
+    "append": "transactions.Append",
+    "registers": "transactions.Registers",
+    "lost-update": "transactions.LostUpdate",
+    "write-skew": "transactions.WriteSkew",
+    "long-fork": "transactions.LongFork",
+    "bank": "applications.Bank",
+    "counter": "objects.Counter",
+    "set": "objects.Elements",
+    "sorted-set": "objects.SortedSet",
+    "cas": "objects.CompareAndSet",
+    "read-your-writes": "objects.ReadYourWrites",
+    "phantom": "transactions.Phantom",
+    "lock": "locks.Lock",
+    "lease": "locks.Lease",
+    "unique-ids": "objects.UniqueIds",
+    "rate-limiter": "applications.RateLimiter",
+    "payments": "applications.Payments",
+    "queue": "messaging.Queue",
+    "outbox": "messaging.Outbox",
+    "log": "messaging.Log",
 }
 """Maps each name to `module.Class` in this package."""
 

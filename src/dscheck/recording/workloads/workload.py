@@ -12,7 +12,7 @@ from random import Random
 from typing import Any, ClassVar, Final, TypeVar, cast
 
 from dscheck._compat import aliases
-from dscheck.histories.recorder import Call, Recorder, Transaction
+from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, Session
@@ -181,6 +181,8 @@ class Workload(ABC, metaclass=aliases.Overridable):
     """The header of the history, such as its data type."""
     verify_level: ClassVar[str] = ""
     """The consistency level that `--verify` checks. The default is the level that the system claims."""
+    _final_read_fits_any_act = False
+    """Whether `finish` reads a whole set, queue or log, and so also sees what a subclass's `act` wrote."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
@@ -250,9 +252,9 @@ def has_final_read(workload: Workload) -> bool:
     """
     if not is_built_in(workload.finish):
         return True
-    module = workload.finish.__module__
-    fits_any_act = module.rpartition(".")[2] in ("elements", "log", "queue")
-    return module != __name__ and (fits_any_act or is_built_in(workload.act))
+    if workload.finish.__qualname__ == "Workload.finish":  # it reads nothing
+        return False
+    return workload._final_read_fits_any_act or is_built_in(workload.act)
 
 
 def is_built_in(method: Callable[[Client], None]) -> bool:

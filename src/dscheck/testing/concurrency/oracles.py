@@ -14,11 +14,11 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
-from dscheck.histories.log_file import snapshot_json
+from dscheck.histories.capture.log_file import snapshot_json
+from dscheck.histories.capture.parameters import Parameters
+from dscheck.histories.capture.watched_calls import WatchedCall, with_watched
 from dscheck.histories.not_found import is_named_like_a_read, is_not_found_error
-from dscheck.histories.parameters import Parameters
 from dscheck.histories.python_objects import to_history
-from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.specification import Specification
 from dscheck.testing.concurrency.cancelling_calls import (
     excuse_if_cancelled,

@@ -1,11 +1,11 @@
 """Tabular formats. Each column is mapped to a *role*, such as process, function or key.
 
-`tables.read_table` takes a table through four stages:
+A module of `readers/` loads a file as a `Table`: its columns, and the roles that `mapping` finds in their
+headers. `reading.read_table` then takes it through three stages:
 
-* A file reader, such as `comma_separated`, gives a `Table`: its columns, and the roles of their headers.
-* `schema` infers what the cells add: the kind of rows, more roles, units and statuses.
-* `typed_cells` parses each role into an array.
-* `operations`, `events` or `transactions` makes operations of the rows; `outcomes` classifies them.
+1. `inference/` infers the `Schema` from the cells: the kind of rows, more roles, units and statuses.
+2. `parsing/` parses the column of each role into an array.
+3. `rows/` makes operations of the rows, with the outcomes that `status/` gives them.
 
 The stages examine each distinct cell once (see `fields`), and keep the rows in numpy arrays.
 """

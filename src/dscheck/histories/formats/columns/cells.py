@@ -16,7 +16,12 @@ from typing import Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.statuses import Status, classify_error, lookup_status, normalise_word
+from dscheck.histories.formats.columns.status.meanings import (
+    Status,
+    classify_error,
+    lookup_status,
+    normalise_word,
+)
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.sources.column import MISSING as MISSING

@@ -15,7 +15,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.mapping import split_header
-from dscheck.histories.formats.columns.statuses import normalise_word
+from dscheck.histories.formats.columns.status.meanings import normalise_word
 from dscheck.histories.sources.column import Column, Mask
 
 Rows = npt.NDArray[np.intp]

@@ -9,7 +9,7 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.statuses import split_words
+from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import has_own_functions

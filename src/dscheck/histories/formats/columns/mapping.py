@@ -9,7 +9,7 @@ from typing import Final
 
 from dscheck._compat import aliases
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.questions import OpenQuestions
+from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 
 ROLES: Final[dict[str, tuple[str, ...]]] = {
     "process": (

@@ -17,11 +17,11 @@ from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.cells import is_error, parse_outcome
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import Functions, parse_micro_kind, returns_value
-from dscheck.histories.formats.columns.intervals import Clock
 from dscheck.histories.formats.columns.mapping import Roles, assign_roles, strip_units
 from dscheck.histories.formats.columns.nested import flatten_columns
-from dscheck.histories.formats.columns.times import Times, Units, check_times, infer_units
-from dscheck.histories.formats.columns.values import VALUE_ROLES, Syntax, infer_syntax
+from dscheck.histories.formats.columns.parsing.intervals import Clock
+from dscheck.histories.formats.columns.parsing.times import Times, Units, check_times, infer_units
+from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES, Syntax, infer_syntax
 from dscheck.histories.history import FAIL, INFO
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import NIL, Codes, Values

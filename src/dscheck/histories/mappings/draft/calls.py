@@ -6,8 +6,8 @@ import re
 from collections import Counter
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.row_kinds import CALLS, RETURNS
-from dscheck.histories.formats.columns.statuses import lookup_status
+from dscheck.histories.formats.columns.inference.row_kinds import CALLS, RETURNS
+from dscheck.histories.formats.columns.status.meanings import lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.mappings.fields import parse_value

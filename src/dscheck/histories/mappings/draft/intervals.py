@@ -15,7 +15,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.histories.formats.columns.cells import UNITS
-from dscheck.histories.formats.columns.statuses import split_words
+from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import URL, Field
 from dscheck.histories.mappings.draft.series import (

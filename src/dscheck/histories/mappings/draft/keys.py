@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.missed_roles import is_key_header
-from dscheck.histories.formats.columns.statuses import split_words
+from dscheck.histories.formats.columns.inference.missed_roles import is_key_header
+from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.draft.values import collect_values, is_in_url

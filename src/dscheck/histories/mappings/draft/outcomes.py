@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_error
-from dscheck.histories.formats.columns.statuses import (
+from dscheck.histories.formats.columns.status.meanings import (
     BINARY,
     ERROR_TEXT,
     PLAINLY_MISSING,

@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.files import read_head
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.mapping import assign_roles, split_header
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 from dscheck.histories.mappings.splitting import RESULT_MARKS, split_fields
+from dscheck.histories.sources.files import read_head
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 

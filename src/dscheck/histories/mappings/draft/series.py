@@ -14,8 +14,8 @@ import numpy.typing as npt
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS
-from dscheck.histories.formats.columns.statuses import split_words
-from dscheck.histories.formats.columns.tables import read_exact_table
+from dscheck.histories.formats.columns.reading import read_exact_table
+from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.sample import Field
 
 Numbers = npt.NDArray[np.float64]

@@ -12,7 +12,7 @@ from typing import Any, Final
 from dscheck.common.text import escape_unprintable
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.statuses import ERROR_TEXT
+from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value

@@ -1,0 +1,1 @@
+"""Record the calls of a Python program as a history (`recorder`), and interpret what was recorded."""

@@ -1,0 +1,257 @@
+"""Leave out the options of watched calls, for a data type that has none, and account for them."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from enum import Enum
+from functools import cache
+from typing import Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Account, Omission
+from dscheck.common.formatting import plural
+from dscheck.histories.capture.watched_calls import Option, WatchedCall, iter_watched
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.history import FAIL, INFO, NEVER, OK, History, renumber_positions
+from dscheck.histories.values import NIL
+from dscheck.specifications import functions
+from dscheck.specifications.functions import ArgumentKind, Function
+from dscheck.specifications.meanings import select_names
+
+Rows = npt.NDArray[np.int64]
+
+
+class Effect(Enum):
+    """What an option may do to a call. The value is the reason in the account."""
+
+    NONE = "no effect on the data"
+    EXPIRES = "checked as if nothing expires"
+    RELAXES = "checked as if it had no effect"
+    """It may permit more, such as a stale read."""
+    DEFAULT = "a result that equals it may mean that nothing was found"
+    CONDITION = "the write counts only if its condition was true"
+    UNCHECKED = "it may be a condition, which is not checked"
+    SPREADS = "it may change other keys"
+    EXTRA = "the data type has no such parameter"
+    UNKNOWN = "its effect is unknown"
+
+
+UNKNOWN_EFFECTS: Final = frozenset({Effect.UNCHECKED, Effect.SPREADS, Effect.UNKNOWN})
+
+
+class Excuse(NamedTuple):
+    """Something that was left out, and could explain a violation on a key."""
+
+    cause: str
+    is_expiry: bool = False
+    """Whether it can only make the key disappear."""
+
+
+_HARMLESS: Final = re.compile(
+    r"\b(timeout|deadline|block|blocking|wait|nowait|retry|retries|attempts|backoff|trace|span|log|logger"
+    r"|verbose|debug|callback|loop|ctx|context|compress|comment|description)\b"
+)
+_GUARANTEE: Final = re.compile(
+    r"\b(sync|fsync|flush|durable|persist|persistent|consistent|consistency|linearizable|quorum|strong)\b"
+)
+"""Harmless if the option is True; another value may ask for less."""
+_EXPIRY: Final = re.compile(r"\b(ttl|ex|px|exat|pxat|expire|expires|expiry|expiration|exptime|lease)\b")
+_RELAXING: Final = re.compile(r"\b(age|stale|cache|cached|noreply|serializable|replica|request id)\b")
+_OTHER_CONDITION: Final = re.compile(r"\b(if|unless|prev|expect|expected|dry)\b")
+_SPREADING: Final = re.compile(r"\b(recursive|recurse|prefix|cascade)\b")
+_NEEDS_PRESENCE: Final = {
+    **dict.fromkeys(("nx", "if_absent", "if_not_exists", "overwrite"), False),
+    **dict.fromkeys(("xx", "if_exists", "prev_exist"), True),
+}
+"""The conditions on a write, and whether the key must exist for it."""
+_REMEDY: Final = (
+    "if it has none, pass its name as `ignore=` to `watch`; otherwise use a specification that takes it"
+)
+
+
+def classify_options(call: WatchedCall) -> dict[str, Effect]:
+    """Return the effect of each option of a call, by its name."""
+    return {one.name: Effect.NONE if one.name in call.ignored else _classify(one) for one in call.options}
+
+
+def _classify(option: Option) -> Effect:
+    name, value = option
+    words = re.sub("_|(?<=[a-z])(?=[A-Z])", " ", name).lower()
+    if value is None:
+        return Effect.NONE
+    if name == "default":
+        return Effect.DEFAULT
+    if name in _NEEDS_PRESENCE and (value or name != "prev_exist"):
+        is_on = not value if name == "overwrite" else value
+        return Effect.CONDITION if is_on else Effect.NONE
+    if _OTHER_CONDITION.search(words):
+        return Effect.NONE if value is False and name != "prev_exist" else Effect.UNCHECKED
+    if _SPREADING.search(words):
+        return Effect.SPREADS
+    if _EXPIRY.search(words):
+        return Effect.EXPIRES
+    if _RELAXING.search(words):
+        return Effect.RELAXES
+    if _GUARANTEE.search(words):
+        return Effect.NONE if value is True else Effect.RELAXES
+    return Effect.NONE if _HARMLESS.search(words) else Effect.UNKNOWN
+
+
+def without_options(
+    history: History, *, starts_empty: bool, is_built_in: bool = True
+) -> tuple[History, dict[int, Excuse]]:
+    """List the options as left out, and decide what conditional writes and reads with a default did.
+
+    Args:
+        starts_empty: whether no key exists before its first write.
+        is_built_in: whether the data type is built in, and so lacks the `extras` of a call too.
+
+    Returns:
+        The history, and for each key with an option that could explain a violation, that option.
+    """
+    classify = cache(classify_options)
+    effects = {row: classify(call) for row, call in iter_watched(history)}
+    resolved, unclear = _resolve_outcomes(history, effects, starts_empty=starts_empty)
+    counts, excuses = Counter[tuple[str, Effect, bool]](), dict[int, Excuse]()
+    amounts, spreading = _find_amounts(history), ""
+    keys = history.key.tolist()
+    beyond_expiry = {
+        keys[row] for row in effects if set(effects[row].values()) - {Effect.NONE, Effect.EXPIRES}
+    }
+    for row, call in iter_watched(history):
+        extras = dict.fromkeys(call.extras if is_built_in else (), Effect.EXTRA)
+        beyond_expiry |= {keys[row]} if extras else set()
+        for name, effect in (effects[row] | extras).items() if history.outcome[row] != FAIL else ():
+            known = Effect.UNCHECKED if effect is Effect.CONDITION and row in unclear else effect
+            may_hide = known is Effect.UNCHECKED or (known is Effect.UNKNOWN and (row, name) in amounts)
+            counts[name, known, may_hide] += 1
+            cause = f"the option {shorten_input(name)}, which was left out (see `ignore=` of `watch`)"
+            if effect is Effect.SPREADS:
+                spreading = cause
+            elif effect not in (Effect.NONE, Effect.DEFAULT, Effect.CONDITION):
+                excuses[keys[row]] = Excuse(cause, keys[row] not in beyond_expiry)
+    if spreading:
+        excuses = dict.fromkeys(keys, Excuse(spreading))
+    left_out = tuple(
+        Omission(
+            f"{plural(count, 'use')} of the option {shorten_input(name)}",
+            count,
+            effect.value,
+            _REMEDY if effect in UNKNOWN_EFFECTS else "",
+            may_hide_violation=may_hide,
+        )
+        for (name, effect, may_hide), count in counts.items()
+    )
+    return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), excuses
+
+
+def _mark_calls(history: History, condition: Callable[[Function], bool]) -> npt.NDArray[np.bool_]:
+    return history.calls(*select_names(history.functions, condition))
+
+
+def _adds(function: Function) -> bool:
+    """Whether a call always stores its argument, or adds it to the value."""
+    added = (ArgumentKind.VALUE, ArgumentKind.TEXT, ArgumentKind.AMOUNT)
+    return function.effect is functions.Effect.WRITE and function.argument in added
+
+
+def _find_amounts(history: History) -> set[tuple[int, str]]:
+    """Return the row and name of each numeric option of a call that adds something: it may say how much."""
+    adds = _mark_calls(history, _adds) & ~_mark_calls(history, lambda one: one.overwrites)
+    return {
+        (row, name)
+        for row, call in iter_watched(history)
+        for name, value in call.options
+        if adds[row] and type(value) in (int, float)
+    }
+
+
+def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray[np.bool_]:
+    """Return the operations on the keys that have an excuse.
+
+    If a key is only written, read and deleted, an expiry excuses only the reads that found no written value.
+    """
+    excused = np.isin(history.key, list(excuses))
+    puts = _mark_calls(history, lambda one: one.overwrites)
+    reads = _mark_calls(history, lambda one: one.is_lookup)
+    is_other = ~(puts | reads | _mark_calls(history, lambda one: one.deletes_key))
+    keys = {key for key, excuse in excuses.items() if excuse.is_expiry} - set(history.key[is_other].tolist())
+    found_nothing = reads & ((history.result == NIL) | ~np.isin(history.result, history.argument[puts]))
+    excused &= found_nothing | ~np.isin(history.key, list(keys))
+    return excused
+
+
+def _resolve_outcomes(
+    history: History, effects: dict[int, dict[str, Effect]], *, starts_empty: bool
+) -> tuple[History, set[int]]:
+    """Settle the calls that depend on whether their key existed. Return also those that stay unclear."""
+    conditions, defaults = dict[int, bool](), set[int]()
+    for row, call in iter_watched(history):
+        for name, value in call.options if history.outcome[row] == OK else ():
+            if effects[row][name] is Effect.CONDITION:
+                conditions[row] = _NEEDS_PRESENCE[name]
+            elif effects[row][name] is Effect.DEFAULT and history.values.code(value) == history.result[row]:
+                defaults |= set() if call.result else {row}  # a mapping shows which of the two it was
+    if not conditions and not defaults:
+        return history, set()
+    outcome, result = history.outcome.copy(), history.result.copy()
+    keys, rows_by_key = history.key.tolist(), defaultdict[int, list[int]](list)
+    for row in np.flatnonzero(history.outcome != FAIL).tolist():
+        rows_by_key[keys[row]].append(row)
+    changes_nothing = _mark_calls(history, lambda one: one.is_lookup)
+    changes_nothing[[row for row, needs_presence in conditions.items() if needs_presence]] = True
+    deletes = _mark_calls(history, lambda one: one.deletes_key)
+    masks = changes_nothing, _mark_calls(history, _adds), deletes
+    only_stores = deletes | _mark_calls(history, lambda one: _adds(one) or one.may_find_nothing)
+    only_stores &= ~_mark_calls(history, lambda one: one.argument in (ArgumentKind.TEXT, ArgumentKind.AMOUNT))
+    for key in {keys[row] for row in (*conditions, *defaults)}:
+        rows = np.array(rows_by_key[key])
+        may_exist, may_be_absent = _find_presence(history, rows, *masks, starts_empty=starts_empty)
+        stored = set(history.argument[rows].tolist()) if starts_empty and only_stores[rows].all() else None
+        for row, exists, is_absent in zip(rows.tolist(), may_exist, may_be_absent, strict=True):
+            if row in conditions:
+                applies = exists == conditions[row]
+                is_contradicted = result[row] == history.values.code(not applies)  # by a Boolean result
+                is_unclear = (exists and is_absent) or is_contradicted
+                outcome[row], result[row] = INFO if is_unclear else OK if applies else FAIL, NIL
+            elif row in defaults and is_absent:
+                is_ambiguous = exists and (stored is None or result[row] in stored)
+                outcome[row], result[row] = INFO if is_ambiguous else OK, NIL
+    returned = np.where(outcome == INFO, NEVER, history.returned)
+    resolved = renumber_positions(replace(history, outcome=outcome, result=result, returned=returned))
+    return resolved, {row for row in conditions if outcome[row] == INFO}
+
+
+def _find_presence(
+    history: History,
+    rows: Rows,
+    changes_nothing: npt.NDArray[np.bool_],
+    creates: npt.NDArray[np.bool_],
+    deletes: npt.NDArray[np.bool_],
+    *,
+    starts_empty: bool,
+) -> tuple[npt.NDArray[np.bool_], npt.NDArray[np.bool_]]:
+    """Return for each operation on one key whether the key may exist at its turn, and whether it may not."""
+    writes = rows[~changes_nothing[rows]]
+    if not history.ordered_in_time or not (creates[writes] | deletes[writes]).all():
+        return np.ones(len(rows), np.bool_), np.ones(len(rows), np.bool_)
+    invoked, returned = history.invoked, history.returned
+    # A write is overwritten if it returned before `latest`, the last invocation of a completed write.
+    by_return = writes[np.argsort(returned[writes])]
+    completed = np.searchsorted(returned[by_return], invoked[rows])
+    latest = np.maximum.accumulate(np.concatenate([[-1], invoked[by_return]]))[completed]
+
+    def may_come_last(chosen: Rows) -> npt.NDArray[np.bool_]:
+        begun = np.searchsorted(invoked[chosen], returned[rows])
+        overwritten = np.searchsorted(np.sort(returned[chosen]), latest)
+        is_possible: npt.NDArray[np.bool_] = begun - overwritten - np.isin(rows, chosen) > 0
+        return is_possible
+
+    is_first = completed == 0
+    may_exist = may_come_last(writes[creates[writes]]) | (is_first & (not starts_empty))
+    return may_exist, may_come_last(writes[deletes[writes]]) | is_first

@@ -1,0 +1,154 @@
+"""The roles of a Python function's parameters in a history: key, value or option."""
+
+from __future__ import annotations
+
+import inspect
+import json
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from dscheck.histories.capture.log_file import snapshot_json
+from dscheck.histories.capture.watched_calls import KEY, Option, WatchedCall
+from dscheck.histories.formats.encoding import from_json
+from dscheck.histories.not_found import is_plain_read
+from dscheck.specifications.functions import ArgumentKind, Effect, Function
+from dscheck.specifications.meanings import may_mean
+
+_KEY_NAMES: Final = {"name", "names", "keys", "k", "path"}
+_VALUE_NAMES: Final = {
+    *("value", "val", "v", "item", "element", "data", "obj", "message", "payload", "x", "index", "priority"),
+    *("amount", "delta", "n", "by", "step", "count", "old", "new", "expected", "offset"),
+}
+_OPTION_NAMES: Final = {
+    "timeout",
+    "block",
+    "blocking",
+    "wait",
+    "ttl",
+    "expire",
+    "retry",
+    "retries",
+    "deadline",
+}
+"""The optional parameters that are options of any function."""
+_CONDITIONS: Final = {"nx", "xx", "if_absent", "if_exists", "if_not_exists", "prev_exist", "prev_value"}
+"""The options with which a write may do nothing."""
+
+
+class SplitCall(NamedTuple):
+    """The arguments of a call, by their roles."""
+
+    argument: Any
+    """The value. Several become a list."""
+    key: Any
+    default: Any
+    """The result of a read that finds nothing."""
+    details: WatchedCall
+    """The options, and the order of all arguments."""
+
+
+class Parameters:
+    """The parameters of a function that is recorded under `name`."""
+
+    def __init__(self, function: Callable[..., Any], name: str, ignored: Collection[str] = ()) -> None:
+        try:
+            parameters = list(inspect.signature(function).parameters.values())
+        except ValueError:  # written in C, and without a signature
+            parameters = []
+        takes_value = may_mean(name, _stores_argument)
+        self._is_read = is_plain_read(name)
+        self._is_keyed = name == "delete" or may_mean(name, lambda one: one.is_lookup or one.overwrites)
+        """Whether the first parameter may be a key under another name."""
+        self._is_standard = self._is_read or self._is_keyed or takes_value
+        """Whether the optional parameters are options, unless they are named like a value."""
+        self._counts = may_mean(name, lambda one: one.argument is ArgumentKind.AMOUNT)
+        self._compares = may_mean(name, lambda one: one.argument is ArgumentKind.OLD_AND_NEW)
+        self._ignored = ignored
+        self._defaults = {one.name: one.default for one in parameters}
+        self._positional = [one.name for one in parameters if one.kind <= one.VAR_POSITIONAL]
+        self._variadic = next((one.name for one in parameters if one.kind is one.VAR_POSITIONAL), "")
+        self._required = {one.name for one in parameters if one.default is one.empty}
+        names = [one.name for one in parameters if one.name not in ("self", "cls")]
+        operands = [one for one in names if one in self._required or one not in _OPTION_NAMES | _CONDITIONS]
+        first = next((name for name in self._positional if name in names), "")
+        may_be_key = self._is_keyed and first in _KEY_NAMES & self._required and len(operands) > takes_value
+        self._key = first if may_be_key and "key" not in names else "key"
+        values = [one for one in operands if one != self._key]
+        if takes_value and values and self._required.isdisjoint(values) and _VALUE_NAMES.isdisjoint(values):
+            self._required.add(values[0])  # a write has a value, whatever its name
+        self._skipped = int(self._positional[:1] in (["self"], ["cls"]))
+
+    def split(self, args: Sequence[Any], keywords: Mapping[str, Any]) -> SplitCall:
+        """Assign the arguments of a call to their roles."""
+        names = [*self._positional, *[""] * len(args)]
+        named = dict(zip(self._positional, args, strict=False)) | dict(keywords)
+        order = sorted(keywords, key=lambda name: names.index(name) if name in names else len(names))
+        pairs = [
+            *list(zip(names, args, strict=False))[self._skipped :],
+            *((name, keywords[name]) for name in order),
+        ]
+        values, arguments = list[Any](), list[int | str | Option]()
+        for name, value in pairs:
+            if self._is_value(name):
+                arguments.append(len(values))
+                values.append(value)
+            elif name != self._key:
+                arguments.append(Option(name, _to_storable(value)))
+            elif name != KEY:
+                arguments.append(KEY)
+        options = (one.name for one in arguments if isinstance(one, Option))
+        ignored = tuple(name for name in options if self._is_ignored(name, named.get(name)))
+        is_plain = arguments == list(range(len(values)))
+        return SplitCall(
+            values[0] if len(values) == 1 else values or None,
+            named.get(self._key),
+            named.get("default") if self._is_read else None,
+            WatchedCall(() if is_plain else tuple(arguments), ignored, extras=self._list_extras(pairs)),
+        )
+
+    def _list_extras(self, pairs: Sequence[tuple[str, Any]]) -> tuple[str, ...]:
+        """Return the parameters other than options that a built-in data type would misread in a call."""
+        passed = [name for name, _ in pairs if self._is_value(name)]
+        if self._counts and not passed:  # it would count as 1
+            omitted = (name for name in self._defaults if name in _VALUE_NAMES)
+            return tuple(
+                name for name in omitted if type(default := self._defaults[name]) is int and default != 1
+            )
+        if not self._is_standard or self._compares or (self._variadic and self._is_keyed):
+            return ()
+        extras = passed if self._is_read else passed[1:]
+        # The values of `*items` after the first have no name.
+        names = (name or self._variadic for name in extras if name not in self._required - {self._variadic})
+        return tuple(dict.fromkeys(filter(None, names)))
+
+    def _is_ignored(self, name: str, value: Any) -> bool:
+        """Whether an option has no effect: the user says so, or it has its default value."""
+        default = self._defaults.get(name)
+        is_default = (
+            isinstance(value, int | float | str) and type(value) is type(default) and value == default
+        )
+        return name in self._ignored or (name != "default" and (is_default or value is default))
+
+    def _is_value(self, name: str) -> bool:
+        return name != self._key and not self._is_option(name)
+
+    def _is_option(self, name: str) -> bool:
+        if not name or name in self._required:
+            return name == "default" and self._is_read
+        is_standard_option = self._is_standard and name not in _VALUE_NAMES
+        return name in _OPTION_NAMES or name in self._ignored or is_standard_option
+
+
+def _stores_argument(function: Function) -> bool:
+    stored = (ArgumentKind.VALUE, ArgumentKind.TEXT, ArgumentKind.OLD_AND_NEW)
+    return function.effect is Effect.WRITE and function.argument in stored
+
+
+def _to_storable(value: Any) -> Any:
+    """Return a copy of an option's value, or the name of its type if a history cannot store it."""
+    if value is None or type(value) in (int, bool, str):
+        return value
+    try:
+        return from_json(json.loads(snapshot_json(value)))
+    except (TypeError, ValueError, RecursionError):
+        return f"<{type(value).__name__}>"

@@ -1,0 +1,1 @@
+"""The formats of research checkers, one module for each. `reading` and `writing` have what they share."""

@@ -1,0 +1,50 @@
+"""AWDIT's test format (Møldrup and Pavlogiannis, PLDI 2025): one `r key value` or `w key value` per line.
+
+A line of `-` ends a transaction, and a line of `=` ends a session. Only the session order is known, and all
+transactions are committed. There is no implicit initial transaction: a history that starts at 0 contains a
+transaction that writes 0, and a read of an unwritten value is a thin-air read.
+
+`History.line` is the line of a transaction's first event.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import IO, Final
+
+from dscheck.histories.formats.academic.reading import read_transactions
+from dscheck.histories.formats.academic.writing import group_by_session, iter_steps, unsupported_error
+from dscheck.histories.history import OK, History
+
+NAME: Final = "awdit"
+SUMMARY: Final = "AWDIT's test text: `r key value`, with ----- and ===== between transactions and sessions"
+CHECKED: Final = True
+"""The engine's reader validates the history."""
+
+_EVENTS: Final = re.compile(rb"\s*(?:[-=]+[^\S\n]*\n\s*)*+[rw][ \t]+\d+[ \t]+-?\d+\s*(?:\n|$)")
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its first event."""
+    return 90 if _EVENTS.match(head) else 0
+
+
+def read(path: Path) -> History:
+    """Read the file. Raises HistoryError, with the line, if it is malformed."""
+    return read_transactions(NAME, [path], hints={})
+
+
+def write(history: History, file: IO[str]) -> None:
+    """Write committed transactions on non-negative integers. Raises HistoryError for any other history."""
+    if history.hints.get("initial") is not None:
+        raise unsupported_error(NAME, "an initial value")
+    all_sessions = group_by_session(history, NAME, outcomes=(OK,))
+    texts = []
+    for session in all_sessions:
+        session_steps = [list(iter_steps(transaction)) for transaction in session]
+        if any(min(key, value) < 0 for steps in session_steps for _, key, value in steps):
+            raise unsupported_error(NAME, "negative numbers")
+        lines = ("".join(f"{kind} {key} {value}\n" for kind, key, value in steps) for steps in session_steps)
+        texts.append("-----\n".join(lines))
+    file.write("=====\n".join(texts))

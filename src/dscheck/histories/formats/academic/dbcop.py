@@ -1,0 +1,83 @@
+"""dbcop's bincode format for register transactions (Biswas and Enea, OOPSLA 2019).
+
+The layout is described in the engine's dbcop.rs. PolySI, VeriStrong and AWDIT use the same format.
+
+Conventions, shared by all four tools:
+* Keys are initially 0 (an implicit initial transaction), unless the file has transactions that write 0.
+* An unsuccessful transaction is aborted, with the outcome fail. Its writes are kept, so that an aborted read
+  can be distinguished from a thin-air read.
+* An unsuccessful event in a successful transaction had no effect. A read is omitted. A write becomes a
+  separate aborted transaction in the same session (as in AWDIT; PolySI and VeriStrong drop it).
+* Only the session order is known. The start and end times in the header are ignored.
+
+`History.line` is the number of the transaction in the file, from 1.
+"""
+
+from __future__ import annotations
+
+import struct
+from pathlib import Path
+from typing import IO, Final
+
+from dscheck.histories.formats.academic.reading import read_transactions_from_zero
+from dscheck.histories.formats.academic.writing import group_by_session, iter_steps, unsupported_error
+from dscheck.histories.history import FAIL, OK, History
+
+NAME: Final = "dbcop"
+SUMMARY: Final = "transactions on registers in bincode, as used by dbcop, PolySI, VeriStrong and AWDIT"
+CHECKED: Final = True
+"""The engine's reader validates the history."""
+
+BINARY: Final = True
+"""`write` takes a file opened in binary mode."""
+_HEAD: Final = struct.Struct("<5QQ")
+_EVENT: Final = struct.Struct("<?QQ?")
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its header: five integers, then three short strings."""
+    if len(head) < _HEAD.size:
+        return 0
+    offset = _HEAD.size - 8
+    for _ in range(3):
+        length = int.from_bytes(head[offset : offset + 8], "little")
+        text = head[offset + 8 : offset + 8 + length]
+        offset += 8 + length
+        if length > 4096 or len(text) < length or not _is_text(text):
+            return 0
+    return 95 if len(head) >= offset + 8 else 0
+
+
+def read(path: Path) -> History:
+    """Read the file. Raises HistoryError, with the byte offset, if it is malformed."""
+    return read_transactions_from_zero(NAME, [path], binary=True)
+
+
+def _is_text(text: bytes) -> bool:
+    try:
+        return text.decode("utf-8").isprintable()
+    except UnicodeDecodeError:
+        return False
+
+
+def write(history: History, file: IO[bytes]) -> None:
+    """Write transactions on non-negative integers. Raises HistoryError for any other history."""
+    all_sessions = group_by_session(history, NAME, outcomes=(OK, FAIL))
+    if history.hints.get("initial") != 0:
+        raise unsupported_error(NAME, "registers whose initial value is not 0")
+    steps = [step for session in all_sessions for transaction in session for step in iter_steps(transaction)]
+    if any(not (0 <= number < 1 << 64) for _, *numbers in steps for number in numbers):
+        raise unsupported_error(NAME, "negative numbers or numbers of more than 64 bits")
+    keys = len({key for _, key, _ in steps})
+    file.write(struct.pack("<5Q", 0, len(all_sessions), keys, len(history), len(steps)))
+    for text in (b"written by dscheck", b"1970-01-01T00:00:00+00:00", b"1970-01-01T00:00:00+00:00"):
+        file.write(struct.pack("<Q", len(text)) + text)
+    file.write(struct.pack("<Q", len(all_sessions)))
+    for session in all_sessions:
+        file.write(struct.pack("<Q", len(session)))
+        for transaction in session:
+            events = list(iter_steps(transaction))
+            file.write(struct.pack("<Q", len(events)))
+            for kind, key, value in events:
+                file.write(_EVENT.pack(kind == "w", key, value, True))
+            file.write(struct.pack("<?", transaction.outcome == OK))

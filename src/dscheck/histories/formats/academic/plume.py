@@ -1,0 +1,64 @@
+"""Register transactions as text: one `r(key,value,session,transaction)` or `w(...)` per line.
+
+This is the format of Plume (Liu et al., OOPSLA 2024), PolySI and IsoVista. All numbers are integers. A
+transaction belongs to one session, and its events may be interleaved with those of others.
+
+Conventions:
+* Keys are initially 0: PolySI and AWDIT add an initial transaction that writes 0 to every key. IsoVista
+  records that transaction, so nothing is added if the file writes every 0 that it reads.
+* Transaction -1 marks an aborted write (outcome fail). Adjacent ones in a session form one transaction.
+  Reads of transaction -1 are omitted.
+* Only the session order is known.
+
+`History.line` is the line of a transaction's first event.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import IO, Final
+
+from dscheck.histories.formats.academic.reading import read_transactions_from_zero
+from dscheck.histories.formats.academic.writing import group_by_session, iter_steps, unsupported_error
+from dscheck.histories.history import FAIL, OK, WRITE, History
+
+NAME: Final = "plume"
+SUMMARY: Final = "text r(key,value,session,transaction), as used by Plume, PolySI, IsoVista and AWDIT"
+CHECKED: Final = True
+"""The engine's reader validates the history."""
+
+_EVENT: Final = re.compile(rb"\s*[rw]\(\d+,\s*-?\d+,\s*-?\d+,\s*-?\d+\)\s*(?:\n|$)")
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its first line."""
+    return 95 if _EVENT.match(head) else 0
+
+
+def read(path: Path) -> History:
+    """Read the file. Raises HistoryError, with the line, if it is malformed."""
+    return read_transactions_from_zero(NAME, [path])
+
+
+def write(history: History, file: IO[str]) -> None:
+    """Write transactions on integers. Raises HistoryError for any other history."""
+    all_sessions = group_by_session(history, NAME, outcomes=(OK, FAIL))
+    if history.hints.get("initial") != 0 and not _writes_all_zeros(history):
+        raise unsupported_error(NAME, "registers whose initial value is not 0")
+    for number, session in enumerate(all_sessions):
+        for transaction in session:
+            name = transaction.row if transaction.outcome == OK else -1
+            for kind, key, value in iter_steps(transaction):
+                file.write(f"{kind}({key},{value},{number},{name})\n")
+
+
+def _writes_all_zeros(history: History) -> bool:
+    """Return whether every 0 that is read is also written, so that a reader will assume no initial value."""
+    pairs = {True: set[int](), False: set[int]()}
+    for session in group_by_session(history, NAME, outcomes=(OK, FAIL)):
+        for transaction in session:
+            for kind, key, value in transaction.micro:
+                if value == 0 and transaction.outcome == OK:
+                    pairs[kind == WRITE].add(key)
+    return bool(pairs[True]) and pairs[False] <= pairs[True]

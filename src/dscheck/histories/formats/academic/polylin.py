@@ -1,0 +1,99 @@
+"""PolyLin's format (Lee and Mathur 2025): `# queue`, then one line of method, value, start and end per
+operation.
+
+All operations are complete. The format has no processes, so each operation gets its own. The value -1 means
+that the object was empty. For a set, the boolean result follows the value.
+
+Conventions:
+* enq and deq mean enqueue and dequeue, and a set's insert means add. A pqueue is a max-priority queue.
+* As in PolyLin, an operation that ends at the instant at which another starts precedes it, except for sets.
+* Times are nanoseconds.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import IO, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.formats.academic.reading import read_operations
+from dscheck.histories.formats.academic.writing import unsupported_error
+from dscheck.histories.history import OK, History
+
+NAME: Final = "polylin"
+SUMMARY: Final = "rows of method, value, start and end, as used by PolyLin"
+CHECKED: Final = True
+"""The engine's reader validates the history."""
+
+_METHODS: Final = {
+    "queue": ("queue", {"enqueue": "enq", "dequeue": "deq", "peek": "peek"}),
+    "stack": ("stack", {"push": "push", "pop": "pop", "peek": "peek"}),
+    "priority-queue": ("pqueue", {"insert": "insert", "poll": "poll", "peek": "peek"}),
+    "set": ("set", {"add": "insert", "remove": "remove", "contains": "contains"}),
+    "deque": (
+        "deque",
+        {f"{verb}_{end}": f"{verb}_{end}" for verb in ("push", "pop", "peek") for end in ("front", "back")},
+    ),
+}
+_HEADER: Final = re.compile(rb"\s*#\s*(queue|stack|pqueue|set|deque)[ \t\r]*(\n|$)")
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its header."""
+    return 95 if _HEADER.match(head) else 0
+
+
+def read(path: Path) -> History:
+    """Read the file. Raises HistoryError, with the line, if it is malformed."""
+    return read_operations(NAME, path)
+
+
+def write(history: History, file: IO[str]) -> None:
+    """Write successful operations on one object. Raises HistoryError for any other history.
+
+    If the times would be read back in a different order, positions are written instead.
+    """
+    name, methods = _METHODS.get(history.hints.get("datatype", ""), ("", {}))
+    if not name or not set(history.functions) <= methods.keys():
+        raise unsupported_error(NAME, "anything but one queue, stack, priority queue, set or deque")
+    if history.has_keys or not history.ordered_in_time or (history.outcome != OK).any():
+        raise unsupported_error(
+            NAME, "keys, failed or indeterminate operations, or operations without a real-time order"
+        )
+    starts, ends = _choose_times(history, closed=name == "set")
+    rows = []
+    for row in range(len(history)):
+        operation = history.operation(row)
+        value = operation.result if operation.argument is None else operation.argument
+        value = -1 if value is None else value
+        if (
+            type(value) is not int
+            or (operation.argument is None and operation.result == -1)
+            or operation.argument == -1
+        ):
+            raise unsupported_error(
+                NAME,
+                f"the value {str(value)[:40]!r}: values must be integers other than -1",
+                int(history.line[row]),
+            )
+        result = f" {int(operation.result is True)}" if name == "set" else ""
+        rows.append(f"{methods[operation.function]} {value}{result} {starts[row]} {ends[row]}\n")
+    file.write(f"# {name}\n")
+    file.writelines(rows)
+
+
+def _choose_times(history: History, *, closed: bool) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
+    """Return the times if this format would order them as the history does, and the positions otherwise."""
+    starts, ends = history.invoke_time, history.return_time
+    if starts is None or ends is None or int(starts.min(initial=0)) < 0:
+        return history.invoked, history.returned
+    times = np.concatenate([starts, ends])
+    # At equal times a completion precedes an invocation, except for sets.
+    is_return = np.repeat(np.array([0, 1] if closed else [1, 0]), len(starts))
+    order = np.lexsort((is_return, times))
+    expected_order = np.argsort(np.concatenate([history.invoked, history.returned]), kind="stable")
+    same = bool((order == expected_order).all()) and bool((starts < ends).all())
+    return (starts, ends) if same else (history.invoked, history.returned)

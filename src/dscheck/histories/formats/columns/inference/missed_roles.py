@@ -1,0 +1,218 @@
+"""Ask about the roles that the rows need but no column has, and about columns whose role may be another.
+
+Setting a role with `columns` answers the question, as does `role=`, which declares that no column has it.
+Unused columns whose headers suggest nothing are left to `unused_columns`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.formatting import join_with_and
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import is_fraction
+from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
+from dscheck.histories.formats.columns.functions import MARKERS, returns_value
+from dscheck.histories.formats.columns.inference.row_kinds import RowKind
+from dscheck.histories.formats.columns.mapping import SIZE_WORDS, assign_roles
+from dscheck.histories.formats.columns.status.meanings import BINARY, lookup_status, split_words
+from dscheck.histories.formats.columns.table import COLUMNS_FIX, Table
+from dscheck.histories.sources.column import Mask
+from dscheck.histories.values import NIL, Values
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.meanings import declared_functions
+
+_KEYLESS_TYPES: Final = ("cas-register", "mutex", "set", "queue", "stack", "counter", "append-list")
+"""Each function of these data types acts on one object, which needs no key if it is the only one."""
+_SCOPES: Final = split_words(
+    "table bucket namespace ns keyspace tenant db database collection field queue topic stream channel "
+    "subject"
+)
+_KEYS: Final = _SCOPES | split_words(
+    "key keys pk item name path uri url resource account doc document row record entity obj object reg "
+    "register var cell slot address addr location loc lock file sku partition counter set list target"
+)
+_ATTRIBUTES: Final = SIZE_WORDS | {"time", "count", "code", "status", "type", "ms", "at"}
+"""These describe a transaction, and do not identify it."""
+_TRANSACTIONS: Final = {"tx", "txn", "trx", "xid", "txid", "xact", "trans", "transaction", "gtid", "uow"}
+_COMPOUND_ARGUMENTS: Final = {
+    ArgumentKind.OLD_AND_NEW,
+    ArgumentKind.MEMBER_AND_SCORE,
+    ArgumentKind.START_AND_STOP,
+    ArgumentKind.ID_AND_AMOUNT,
+    ArgumentKind.TRANSFER,
+}
+_SAMPLE_ROWS: Final = 100
+_MAX_FUNCTIONS: Final = 1000
+
+
+def check_needed_roles(table: Table, kind: RowKind) -> None:
+    """Raise HistoryError if a role that this kind of rows needs has no column."""
+    columns = f"the columns are {table.roles.list_headers()}"
+    if kind is RowKind.STEP and not table.has("function", "key"):
+        problem = "micro-operation rows need a function (r, w, append) and a key"
+        raise HistoryError(problem, fix=f"{columns}; use {{columns=function=...,key=...}}")
+    if kind is RowKind.STEP and table.roles.explicit.get("event"):
+        header = table.roles.header("transaction")
+        fix = f"if {header} is a call id, use {{columns=call={header}}}; if not, a mapping is needed"
+        raise HistoryError("the steps of transactions cannot have separate call and return rows", fix=fix)
+    if kind is RowKind.EVENT and not (table.has("function", "call") or table.has("function", "process")):
+        missing = ",".join(f"{role}=..." for role in ("function", "process") if not table.has(role))
+        fix = f"{columns}; use {{columns={missing}}}"
+        raise HistoryError("event rows need a function, and a process or a call id", fix=fix)
+    if not table.has("function") and not table.has("micro"):
+        others = [role for role in ("process", "key") if not table.has(role) and role not in table.named]
+        if not table.headers("argument", "result", "value"):
+            others.append("value")
+        fix = "name it: {columns=function=...}"
+        if others:
+            fix += f", and likewise the {join_with_and(others)}, unless there is none"
+        raise HistoryError(f"no column is the function; {columns}", fix=fix)
+    if len(table.calls.names.distinct) > _MAX_FUNCTIONS:
+        problem = f"the function column has more than {_MAX_FUNCTIONS:,} distinct values"
+        raise HistoryError(problem, fix=COLUMNS_FIX)
+
+
+def check_thread_id(table: Table) -> None:
+    """Raise HistoryError if `tid` was inferred to be the transaction but may be a thread id.
+
+    It counts as a transaction id if each id belongs to one process, and some process runs several in
+    sequence.
+    """
+    column = table.fields["transaction"]
+    count = len(column.cells.distinct)
+    if "transaction" in table.named or "tid" not in column.names or count == len(table.lines):
+        return
+    if table.has("process"):
+        process = table.fields["process"].cells
+        order = np.argsort(process.codes, kind="stable")
+        changes = (np.diff(process.codes[order]) != 0) | (np.diff(column.cells.codes[order]) != 0)
+        if len(process.distinct) < changes.sum() + 1 == count:
+            return
+    fix = f"use {{columns=process={column.header}}} or {{columns=transaction={column.header}}}"
+    raise HistoryError(f"the column {column.header!r} may be a thread or a transaction", fix=fix)
+
+
+def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
+    """Yield a question for each unused column whose header suggests the key or the transaction."""
+    if not table.has("function") or table.has("micro"):
+        return
+    if "key" not in table.named:
+        yield from (
+            _iter_scope_questions(table, unused) if table.has("key") else _iter_key_questions(table, unused)
+        )
+    for column in () if table.has("transaction") or "transaction" in table.named else unused:
+        if column.names & _TRANSACTIONS and not column.names & _ATTRIBUTES:
+            rows = column.filled & table.calls.mark_named()
+            if rows.sum() > count_groups(column.cells.codes[rows]) * (2 if table.has("event") else 1):
+                yield _ask_role(column, "transaction")
+
+
+def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
+    key = table.fields["key"]
+    for column in unused:
+        if column.names & _SCOPES and column.names - {"id", "name"} <= _SCOPES:
+            if any(map(is_fraction, column.cells[:_SAMPLE_ROWS].distinct)):  # a measure, like the time in db
+                continue
+            keys = key.cells.codes[column.filled]
+            if count_groups(keys, column.cells.codes[column.filled]) > count_groups(keys):
+                fix = f"if it is, a mapping is needed; if not, confirm the key: {{columns=key={key.header}}}"
+                yield HistoryError(f"the column {column.header!r} may be a part of the key", fix=fix)
+
+
+def _iter_key_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
+    unused = [column for column in unused if "duration" not in assign_roles([column.header], {}).columns]
+    needing_keys = declared_functions("kv").keys() - _list_functions(_KEYLESS_TYPES)
+    functions = sorted(name for name, one in table.calls.declared.items() if one.name in needing_keys)
+    arguments = table.fields["argument"].non_integers if functions and table.has("argument") else ()
+    if functions and not table.is_exact and (unused or any(map(_is_compound, arguments))):
+        verb = "needs" if len(functions) == 1 else "need"
+        problem = f"{join_with_and(functions)} {verb} a key, but no column is the key"
+        fix = "use {columns=key=...}" if unused else "if the argument has it, a mapping is needed"
+        fix = f"the columns are {table.roles.list_headers()}; {fix}; if there is none, use {{columns=key=}}"
+        yield HistoryError(problem, fix=fix)
+        return
+    for column in unused:
+        if is_key_header(column.names) and count_groups(column.cells.codes[column.filled]) > 1:
+            yield _ask_role(column, "key")
+
+
+def is_key_header(words: set[str]) -> bool:
+    """Return whether the words of a header may name the object of an operation, as in `doc_id`."""
+    return bool(words & _KEYS) and words <= _KEYS | {"id", "no", "number"}
+
+
+def _ask_role(column: Field, role: str) -> HistoryError:
+    fix = f"if it is, use {{columns={role}={column.header}}}; if no column is, use {{columns={role}=}}"
+    return HistoryError(f"the column {column.header!r} may be the {role}", fix=fix)
+
+
+def check_arguments(table: Table, calls: Mask, unused: Sequence[Field]) -> None:
+    """Raise HistoryError if one of the `calls` lacks its argument, or has its parts in several columns."""
+    rows = calls & table.calls.mark(lambda function: function.argument in _COMPOUND_ARGUMENTS)
+    if rows.any():
+        row, arguments = int(np.argmax(rows)), table.fields.get("argument") or table.fields.get("value")
+        parts = ", ".join(one.header for one in unused if one.filled[rows].all() and not one.filled.all())
+        if parts and not (arguments and _is_compound(arguments.cells[row])):
+            problem = f"the argument of {table.calls.names[row]} has several parts, perhaps in {parts}"
+            fix = "no option joins columns, so a mapping is needed"
+            raise HistoryError(problem, line=table.lines[row], fix=fix)
+    table.check_arguments(calls)
+
+
+def check_missing_keys(table: Table, kind: RowKind, calls: Mask) -> None:
+    """Raise HistoryError if some operations have a key and others lack one.
+
+    Those without would be checked as a separate object. That is intended only in tables that dscheck wrote.
+    """
+    if not table.has("key") or "key" in table.named or table.has("micro") or table.is_written_by_dscheck:
+        return
+    key = table.fields["key"]
+    is_empty = key.cells.mark_empty()
+    if not is_empty.any() or is_empty[calls].all():
+        return
+    if kind is RowKind.STEP:
+        needs_key = table.calls.names.map(lambda name: name not in MARKERS, np.bool_)
+    else:
+        keyed = _list_functions(("kv", *_KEYLESS_TYPES))
+        needs_key = calls & table.calls.mark(lambda function: function.name in keyed)
+    if table.calls.has("transfer"):  # a bank's read is about all accounts, and returns no single value
+        results = table.fields.get("result") or table.fields.get("value")
+        is_single = results.filled & ~results.cells.map(_is_compound, np.bool_) if results else np.False_
+        needs_key &= is_single | ~table.calls.mark(returns_value)
+    fix = f"add it, or confirm with {{columns=key={key.header}}} that such rows act on a separate object"
+    check_rows(needs_key & is_empty, table.lines, f"the row has no {key.header}, but other rows do", fix)
+
+
+def check_value_and_result(table: Table) -> None:
+    """Raise HistoryError if a read has both a value and a result, since one of them may be its outcome."""
+    if table.has("argument") or table.has("micro") or not table.has("value", "result"):
+        return
+    value, result = table.fields["value"], table.fields["result"]
+    reads = table.calls.mark(returns_value) & result.filled
+    invalid = reads & result.words.map(
+        lambda word: _is_status(word) and word not in value.vocabulary, np.bool_
+    )
+    if (both := reads & value.filled).any():
+        values = Values()
+        first, second = (table.codes(role, values) for role in ("value", "result"))
+        invalid |= both & (first != second) & (first != NIL) & (second != NIL)
+    name = table.calls.names[int(np.argmax(invalid))]
+    problem = f"{name} has both a {value.header} and a {result.header}, but returns only one value"
+    fix = f"if {result.header} is the outcome, use {{columns=outcome={result.header}}}"
+    check_rows(invalid, table.lines, problem, fix)
+
+
+def _list_functions(datatypes: Sequence[str]) -> set[str]:
+    return {name for datatype in datatypes for name in declared_functions(datatype)}
+
+
+def _is_status(word: str) -> bool:
+    return word not in BINARY and not word.isdigit() and lookup_status(word) is not None
+
+
+def _is_compound(cell: Any) -> bool:
+    return isinstance(cell, list | tuple | dict) or (isinstance(cell, str) and cell.startswith(("[", "{")))

@@ -1,0 +1,210 @@
+"""Infer what a row is: an operation, a call or a return, or a step of a transaction."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from enum import Enum, auto
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import is_empty, parse_status
+from dscheck.histories.formats.columns.fields import Field, combine, count_groups
+from dscheck.histories.formats.columns.functions import MARKERS, STEPS
+from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.formats.columns.status.meanings import (
+    Status,
+    lookup_declared,
+    lookup_status,
+    split_words,
+)
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.sources.column import Column
+
+CALLS: Final = split_words(
+    "invoke invoked invocation call calling start started starting begin began request requested req send "
+    "sent enter entered entry before issued"
+)
+RETURNS: Final = split_words(
+    "return returned end ended finish finished response resp reply replied received exit exited after "
+    "complete completed answer answered"
+)
+"""Words that mark a return without giving its outcome."""
+DERIVED_ID: Final = "of row "
+"""The start of the id of a transaction that only its begin and commit rows delimit."""
+_NON_EVENT_ROLES: Final = (
+    "process",
+    "function",
+    "key",
+    "argument",
+    "result",
+    "value",
+    "time",
+    "call",
+    "duration",
+)
+_MAX_EVENT_WORDS: Final = 5
+"""A column with more distinct values is not suspected of being the event column."""
+_SAMPLE_ROWS: Final = 10_000
+
+
+class RowKind(Enum):
+    """What one row of a table stands for."""
+
+    OPERATION = auto()
+    EVENT = auto()
+    """A call or a return."""
+    STEP = auto()
+    """A micro-operation of a transaction, or its begin or end."""
+
+
+def choose_row_kind(table: Table) -> RowKind:
+    """Return the kind of rows that the roles imply."""
+    if table.has("transaction") and not table.has("micro"):
+        return RowKind.STEP
+    if (table.has("event") or table.has("call", "time")) and not table.has("returned"):
+        return RowKind.EVENT
+    return RowKind.OPERATION
+
+
+def with_event_column(table: Table) -> Table:
+    """Give the role `event` to the column whose words distinguish calls from returns, if there is one.
+
+    Raises HistoryError if that is uncertain, because a call and its return would be read as two operations.
+    """
+    if table.has("micro") or table.has("returned") or "event" in table.roles.explicit:
+        return table
+    excluded = {table.roles.columns.get(role) for role in _NON_EVENT_ROLES}
+    excluded -= set(table.roles.conflicts.get("function", ()))
+    columns = [column for index, column in enumerate(table.all_fields) if index not in excluded]
+    candidates = [column for column in columns if not column.is_varied and _has_events(column)]
+    if not candidates:
+        _check_unrecognised_events(table, columns)
+        return table
+    first, *others = candidates
+    for other in others:
+        if (other.words.map(CALLS.__contains__) != first.words.map(CALLS.__contains__)).any():
+            problem = f"{first.header!r} and {other.header!r} may both distinguish calls from returns"
+            raise HistoryError(problem, fix=f"choose one: {{columns=event={first.header}}}")
+    most_detailed = max(candidates, key=lambda column: len(column.vocabulary))
+    mapping = {**table.roles.explicit, "event": most_detailed.header}
+    return replace(table, roles=assign_roles(table.roles.headers, mapping))
+
+
+def parse_event(word: str) -> Status | None:
+    """Return None for a call, and the status of a return. Raises ValueError for an unknown word."""
+    if word in CALLS:
+        return None
+    try:
+        return lookup_declared(word) or (None if word in RETURNS else parse_status(word)) or Status.OK
+    except ValueError as error:
+        raise ValueError(f"{error}; the words for a call are {', '.join(sorted(CALLS))}") from None
+
+
+def _has_events(column: Field) -> bool:
+    words = set(column.words.distinct)
+    return bool(words & CALLS and words - CALLS) and all(map(_is_event_word, words))
+
+
+def _is_event_word(word: str) -> bool:
+    return word in CALLS or word in RETURNS or bool(lookup_status(word) or lookup_declared(word))
+
+
+def _check_unrecognised_events(table: Table, columns: list[Field]) -> None:
+    """Raise HistoryError if each operation seems to have two rows, marked with unrecognised words."""
+    if table.has("event") or table.has("call", "time") or not table.has("process", "function"):
+        return
+    for column in columns:
+        sample = column.with_cells(column.cells[:_SAMPLE_ROWS]) if column.is_varied else column
+        words = sample.vocabulary
+        unknown = next((word for word in sample.words.distinct if word and not _is_event_word(word)), "")
+        if unknown and ((words & CALLS and words & RETURNS) or _has_paired_rows(table, column.cells)):
+            problem = (
+                f"{column.header} seems to distinguish calls from returns, "
+                f"but {unknown[:40]!r} is not recognised"
+            )
+            fix = f"if it does, a mapping is needed; if not, use {{ignore={column.header}}}"
+            raise HistoryError(problem, fix=fix)
+
+
+def _has_paired_rows(table: Table, cells: Column) -> bool:
+    """Return whether each process's rows form pairs that describe one operation and differ in this column."""
+    if not 1 < len(cells.distinct) <= _MAX_EVENT_WORDS:
+        return False
+    process = table.fields["process"].cells.codes
+    order = np.argsort(process, kind="stable")
+    position = np.arange(len(order)) - np.searchsorted(process[order], process[order])
+    odd = np.flatnonzero(position % 2)
+    firsts, seconds = order[odd - 1], order[odd]
+    calls, returns = (set(np.flatnonzero(np.bincount(cells.codes[rows]))) for rows in (firsts, seconds))
+    if calls & returns or max(len(calls), len(returns)) >= len(odd):
+        return False
+    for role in filter(table.has, ("function", "key", "value", "argument")):
+        filled, codes = table.fields[role].filled, table.fields[role].cells.codes
+        if (filled[firsts] & filled[seconds] & (codes[firsts] != codes[seconds])).any():
+            return False
+    return True
+
+
+def with_call_ids(table: Table) -> Table:
+    """Keep the role `call` only if it pairs rows, perhaps because each process numbers its own calls."""
+    if not table.has("call") or _are_pairs(table.fields["call"].cells):
+        return table
+    if table.has("process", "event"):
+        ids = combine("{} of {}".format, table.fields["call"].cells, table.fields["process"].cells)
+        if _are_pairs(ids):
+            return table.with_cells({"call": ids})
+    return table.without("call")
+
+
+def _are_pairs(ids: Column) -> bool:
+    """Return whether no id has more than two rows, and some have two."""
+    return bool(np.bincount(ids.codes[~ids.mark_empty()]).max(initial=0) == 2)
+
+
+def has_row_ids(table: Table) -> bool:
+    """Return whether the `call` column distinguishes the rows of each process."""
+    if not table.has("call", "process"):
+        return False
+    ids, count = table.fields["call"].cells, len(table.lines)
+    return len(ids.distinct) == count or count_groups(ids.codes, table.fields["process"].cells.codes) == count
+
+
+def with_transaction_ids(table: Table) -> Table:
+    """Give each row the id of its transaction, or drop the role if "transactions" are single requests."""
+    names = set(table.calls.names.distinct)
+    has_markers = names & {*MARKERS.values(), "rollback"} and names & STEPS.keys()
+    if has_markers and table.has("process", "key") and not table.has("micro") and not table.has("event"):
+        ids = Column.of(_iter_transaction_ids(table))
+        if table.has("transaction"):
+            return table.with_cells({"transaction": ids})
+        roles = replace(table.roles, headers=[*table.roles.headers, "(begin to commit)"])
+        extended = replace(table, columns=[*table.columns, ids], roles=roles)
+        return extended.with_role("transaction", len(table.columns))
+    if table.has("transaction") and not table.is_exact and names & {"get", "put"}:
+        are_requests = len(table.fields["transaction"].cells.distinct) == len(table.lines)
+        return table.without("transaction") if are_requests else table
+    return table
+
+
+def _iter_transaction_ids(table: Table) -> Iterator[Any]:
+    """Number each process's transactions by its begin and commit rows. A row outside any is one by itself."""
+    markers = table.calls.names.recode(MARKERS.get)
+    has_begins = "begin" in markers
+    logged = table.fields["transaction"].cells if table.has("transaction") else [None] * len(markers)
+    current: dict[int, Any] = {}
+    committed: dict[int, Any] = {}
+    rows = zip(table.fields["process"].cells.codes.tolist(), markers, logged, strict=True)
+    for row, (process, marker, cell) in enumerate(rows, 1):
+        number = cell
+        if is_empty(cell):
+            enclosing = current.get(process, committed.get(process) if marker == "abort" else None)
+            number = f"{DERIVED_ID}{row}" if marker == "begin" or enclosing is None else enclosing
+        committed[process] = number if marker == "commit" else None
+        if marker in ("commit", "abort"):
+            current.pop(process, None)
+        elif marker or not has_begins:
+            current[process] = number
+        yield number

@@ -1,0 +1,232 @@
+"""Infer the `Schema` of a table from its headers and cells, or raise all open questions at once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Guess
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import Field, check_rows, combine
+from dscheck.histories.formats.columns.inference import missed_roles
+from dscheck.histories.formats.columns.inference.questions import Questions
+from dscheck.histories.formats.columns.inference.row_kinds import (
+    CALLS,
+    RowKind,
+    choose_row_kind,
+    has_row_ids,
+    parse_event,
+    with_call_ids,
+    with_event_column,
+    with_transaction_ids,
+)
+from dscheck.histories.formats.columns.parsing.locales import Rewriter
+from dscheck.histories.formats.columns.parsing.times import Times
+from dscheck.histories.formats.columns.parsing.values import ID_ROLES, VALUE_ROLES, check_mixed_types
+from dscheck.histories.formats.columns.status.evidence import (
+    mark_unstated,
+    parse_statuses,
+    with_outcome_column,
+)
+from dscheck.histories.formats.columns.status.meanings import BINARY, Status, normalise_word
+from dscheck.histories.formats.columns.table import OPERATION_ROLES, Table
+from dscheck.histories.history import NEVER
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.vocabulary import current_vocabulary
+
+_INTERVAL_ROLES: Final = ("invoked", "returned", "duration")
+_COMMON_ROLES: Final = {*OPERATION_ROLES, "outcome", "error", "ttl", "final"}
+_OWN_ROLES: Final = {
+    RowKind.OPERATION: {"micro", "begin_stamp", "commit_stamp"},
+    RowKind.EVENT: {"event", "time", "call"},
+    RowKind.STEP: {"transaction"},
+}
+
+
+@dataclass(frozen=True)
+class Schema:
+    """What the rows and columns of a table mean."""
+
+    table: Table
+    """The table with exactly the roles that are used, and with its times in canonical form."""
+    kind: RowKind
+    unused: tuple[Field, ...]
+    is_call: Mask
+    """The rows that are no returns, as far as a column says so."""
+    statuses: Column
+    """The `Status` or None of each row, from its event, outcome and errors."""
+    intervals: tuple[Times, Times] | None
+    """When each row's call began and ended, unless the rows are events or have no times."""
+    may_overlap: bool
+    """Whether the calls have ids, so that those of one process may overlap."""
+    guesses: tuple[Guess, ...]
+
+
+def infer_schema(table: Table) -> Schema:
+    """Raises OpenQuestions with everything that is ambiguous or missing."""
+    questions = Questions()
+    table = _rename_functions(table)
+    may_overlap = table.is_exact or has_row_ids(table)
+    table = with_transaction_ids(table) if table.is_exact else _infer_roles(table, questions)
+    kind = choose_row_kind(table)
+    table = table.without(*table.roles.columns.keys() - _list_used_roles(table, kind))
+    with questions.collect():
+        table.roles.check(sorted(table.roles.columns.keys() - {"error", "ttl"}))
+    with questions.collect():
+        table.roles.check_spelling()
+    with questions.collect():
+        missed_roles.check_needed_roles(table, kind)
+    table, intervals, time_guesses = _infer_times(table, kind, questions)
+    unused = tuple(table.all_fields[index] for index in table.roles.find_unused(table.roles.columns))
+    is_call = np.ones(len(table.lines), np.bool_)
+    if table.has("event"):
+        is_call = table.fields["event"].words.map(CALLS.__contains__, np.bool_)
+    _check_rows(table, kind, unused, is_call, questions)
+    with questions.collect():
+        statuses, status_guesses = parse_statuses(table)
+        if events := table.fields.get("event"):
+            words = events.with_cells(events.words)
+            parsed = Column.of(words.parse_distinct(parse_event)).take(words.cells.codes)
+            statuses = combine(_merge_event, statuses, parsed)
+    questions.raise_any()
+    if kind is RowKind.OPERATION:
+        statuses = mark_unstated(table, statuses, is_call if intervals is None else intervals[1] != NEVER)
+    guesses = (*_iter_role_guesses(table), *time_guesses, *_iter_value_guesses(table), *status_guesses)
+    return Schema(
+        table, kind, unused, is_call, statuses, intervals, may_overlap or table.has("call"), guesses
+    )
+
+
+def _rename_functions(table: Table) -> Table:
+    """Apply the option `functions`, before the names decide which values are results."""
+    vocabulary = current_vocabulary()
+    vocabulary.applied |= {"functions", "outcomes", "decimal", "ignore"}
+    if not vocabulary.functions or not table.has("function"):
+        return table
+    cells = table.fields["function"].cells
+    renamed = cells.recode(lambda cell: vocabulary.functions.get(normalise_word(cell), cell))
+    return table.with_cells({"function": renamed})
+
+
+def _infer_roles(table: Table, questions: Questions) -> Table:
+    """Add and remove the roles that depend on the cells as well as the headers."""
+    for role in filter(table.has, (*ID_ROLES, "key", *VALUE_ROLES)):
+        with questions.collect():
+            check_mixed_types(table.fields[role], role)
+    for infer in (with_event_column, with_outcome_column, with_call_ids, with_transaction_ids):
+        with questions.collect():
+            table = infer(table)
+    for index in () if "final" in table.named else table.roles.find_unused(table.roles.columns):
+        column = table.all_fields[index]
+        if column.header in ("final", "final_read") and column.vocabulary <= BINARY.keys():
+            return table.with_role("final", index)
+    return table
+
+
+def _list_used_roles(table: Table, kind: RowKind) -> set[str]:
+    used = _COMMON_ROLES | _OWN_ROLES[kind]
+    if table.has("argument", "result") and not table.is_exact:
+        used -= {"value"}
+    times = [role for role in _INTERVAL_ROLES if table.has(role)]
+    if kind is RowKind.EVENT:
+        return used
+    if times == ["duration"]:
+        has_time = table.has("time") and not table.named.keys() & {"invoked", "returned"}
+        return used | {"time", "duration"} if has_time else used
+    if kind is RowKind.STEP and len(times) < 2:
+        return used
+    return used | set(times if table.is_exact else times[:2])
+
+
+def _infer_times(
+    table: Table, kind: RowKind, questions: Questions
+) -> tuple[Table, tuple[Times, Times] | None, list[Guess]]:
+    """Return the table with canonical times, the interval of each row, and the guesses that this took."""
+    rewriter = Rewriter(dict(table.fields))
+    with questions.collect():
+        may_rewrite_values = not table.is_exact and not table.calls.has("append")
+        rewriter.rewrite_times(current_vocabulary().decimal, may_rewrite_values=may_rewrite_values)
+        unit = rewriter.rewrite_durations()
+        table = table.with_cells({role: column.cells for role, column in rewriter.fields.items()})
+        if unit:
+            table = table.with_role("duration", table.roles.columns["duration"], unit)
+        table.check_times()
+        if table.has("time", "duration"):
+            table = _with_side(table, kind)
+        if open_questions := list(_iter_time_questions(table)):
+            questions.add(open_questions)
+        else:
+            guesses = [*table.units.iter_guesses(table.headers(*table.roles.columns)), *rewriter.guesses]
+            return table, table.clock.read_intervals(), guesses
+    return table, None, []
+
+
+def _with_side(table: Table, kind: RowKind) -> Table:
+    """Make the one time the start or the end of the calls, if the durations show which it is."""
+    has_units = not any(table.clock.iter_unit_questions())
+    if has_units and (side := table.clock.infer_side()):
+        return table.with_role(side, table.roles.columns["time"], table.roles.units.get("time"))
+    return table.without("time", "duration") if kind is RowKind.STEP else table
+
+
+def _iter_time_questions(table: Table) -> Iterator[HistoryError]:
+    times = table.headers(*_INTERVAL_ROLES)
+    if table.has("time", "duration"):
+        header = table.roles.header("time")
+        fix = f"use {{columns=invoked={header}}} or {{columns=returned={header}}}"
+        yield HistoryError(f"{header} may be either the start or the end of an operation", fix=fix)
+    elif len(times) == 1:
+        [(present, header)] = times.items()
+        absent = "returned" if present == "invoked" else "invoked"
+        problem = f"the column {header!r} has the role {present}, but no column has the role {absent}"
+        fix = f"the columns are {table.roles.list_headers()}; use {{columns={absent}=...}}"
+        fix += " or {columns=duration=...}"
+        yield HistoryError(
+            problem, fix="give two of invoked, returned and duration" if table.is_exact else fix
+        )
+    yield from table.clock.iter_unit_questions()
+
+
+def _check_rows(
+    table: Table, kind: RowKind, unused: tuple[Field, ...], is_call: Mask, questions: Questions
+) -> None:
+    """Ask about the rows that lack something, and about the columns that may have it."""
+    if kind is RowKind.STEP:
+        with questions.collect():
+            missed_roles.check_thread_id(table)
+    questions.add(missed_roles.iter_column_questions(table, unused))
+    with questions.collect():
+        table.syntax.make_parser("value")
+        if not table.is_exact:
+            missed_roles.check_value_and_result(table)
+    if not table.has("function"):
+        return
+    calls = is_call & table.calls.mark_named()
+    if kind is RowKind.OPERATION:
+        with questions.collect():
+            fix = "add it or, if the row is no operation, skip it with {ignore_lines=REGEX}"
+            check_rows(~calls, table.lines, "the row has no function", fix)
+    if kind is not RowKind.STEP:
+        with questions.collect():  # a transaction's values are in its micro-operations
+            has_steps = ~table.fields["micro"].cells.mark_empty() if table.has("micro") else np.False_
+            missed_roles.check_arguments(table, calls & ~has_steps, unused)
+    with questions.collect():
+        missed_roles.check_missing_keys(table, kind, calls)
+
+
+def _merge_event(own: Status | None, event: Status | None) -> Status | None:
+    """Return the status of the event column, unless that is OK or the row's own status is UNKNOWN."""
+    return own if event is None or (event is Status.OK and own) or own is Status.UNKNOWN else event
+
+
+def _iter_role_guesses(table: Table) -> Iterator[Guess]:
+    for role, _ in () if table.is_exact else sorted(table.roles.columns.items(), key=lambda pair: pair[1]):
+        yield Guess(role, table.roles.header(role), "--columns")
+
+
+def _iter_value_guesses(table: Table) -> Iterator[Guess]:
+    if floats := table.syntax.whole_floats:
+        yield Guess(min(floats), str(floats[min(floats)]))

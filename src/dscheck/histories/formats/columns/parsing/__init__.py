@@ -1,0 +1,1 @@
+"""Parse whole columns into arrays of times, values and identifiers."""

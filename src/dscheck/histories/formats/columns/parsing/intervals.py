@@ -1,0 +1,178 @@
+"""The interval of each row: from its two times, or from one time and a duration.
+
+Times and durations were rounded when they were logged. An interval that is too short could produce a false
+violation, so each is widened as far as rounding allows, but not into the same process's other calls.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from dscheck.common.formatting import format_duration
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import UNITS
+from dscheck.histories.formats.columns.fields import Field, Rows
+from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES, Times, Units, parse_times
+from dscheck.histories.history import NEVER
+
+_ENDS: Final = ("invoked", "returned")
+_SECOND_FRACTIONS: Final = (10**9, 10**8, 10**7)
+
+
+class Durations(NamedTuple):
+    """Bounds of rounded durations in nanoseconds, with NEVER for empty cells."""
+
+    shortest: Times
+    longest: Times
+    resolution: int
+
+
+class _Neighbours(NamedTuple):
+    """The pairs of consecutive calls of each process."""
+
+    before: Rows
+    after: Rows
+    gaps: Times
+    """The distances between their times."""
+
+
+@dataclass(frozen=True)
+class Clock:
+    """The columns that place the rows in time, keyed by role, and the column of processes."""
+
+    fields: Mapping[str, Field]
+    units: Units
+    is_exact: bool = False
+    """Whether a mapping produced the columns. Then the units are options of the mapping."""
+
+    def times(self, role: str) -> Times | None:
+        """Return a role's times in nanoseconds, with NEVER for empty cells; None if no column has it."""
+        return parse_times(self.fields[role], self.units.get(role)) if role in self.fields else None
+
+    @cached_property
+    def durations(self) -> Durations:
+        """Raises HistoryError if they have no unit."""
+        field, unit = self.fields["duration"], self.units.named.get("duration")
+        if unit is None:
+            raise self._ask_unit("duration")
+        durations = parse_times(field, unit)
+        is_given = durations != NEVER
+        durations = np.where(is_given, durations, 0)
+        resolution = UNITS[unit]
+        if unit == "s":
+            resolution = next((ns for ns in _SECOND_FRACTIONS if not (durations % ns).any()), UNITS["ms"])
+        shortest = np.where(is_given, np.maximum(durations - resolution, 0), NEVER)
+        return Durations(shortest, np.where(is_given, durations + resolution, NEVER), resolution)
+
+    def iter_unit_questions(self) -> Iterator[HistoryError]:
+        """Yield a question for each column whose unit is needed, but unknown."""
+        known = {**dict.fromkeys(self.units.dates, ""), **self.units.by_size, **self.units.named}
+        known = {role: unit for role, unit in known.items() if role in self.fields and role != "ttl"}
+        for role, default in self.units.defaulted.items():
+            header = self.fields[role].header
+            if other := next((other for other, unit in known.items() if unit != default), None):
+                kind = UNIT_NAMES.get(known[other], "dates")
+                problem = f"{header} has no unit, but {self.fields[other].header} has {kind}"
+                yield HistoryError(
+                    problem, fix=f"give it, as in {self._advise_unit(role, known[other] or 's')}"
+                )
+            elif "duration" in self.fields and "duration" not in known:
+                yield self._ask_unit(role)
+        if "duration" in self.fields and "duration" not in known:
+            yield self._ask_unit("duration")
+
+    def infer_side(self) -> str | None:
+        """Return the role of `time`, invoked or returned, if under the other a process's calls overlap."""
+        times = parse_times(self.fields["time"], self.units.get("time"))
+        before, after, gaps = self._find_neighbours(times)
+        limits = gaps + self.units.resolution("time") - 1
+        shortest = np.where(self.durations.shortest == NEVER, 0, self.durations.shortest)
+        sides = zip(_ENDS, (before, after), strict=True)
+        possible = [role for role, rows in sides if (shortest[rows] <= limits).all()]
+        return possible[0] if len(possible) == 1 else None
+
+    def read_intervals(self) -> tuple[Times, Times] | None:
+        """Return the times of invocation and completion, or None if the rows have none."""
+        starts, ends = map(self.times, _ENDS)
+        if starts is None or ends is None:
+            if starts is not None:
+                return starts, self._derive_ends(starts)
+            return None if ends is None else self._derive_starts(ends)
+        finer = self.units.resolution("returned") - self.units.resolution("invoked")
+        latest = _shift(ends, max(finer, 0))
+        if "duration" not in self.fields:
+            return starts, latest
+        derived_starts, derived_latest = self._derive_starts(ends)
+        latest = np.where(starts == NEVER, derived_latest, latest)
+        latest = np.where(ends == NEVER, self._derive_ends(starts), latest)
+        return np.where(starts == NEVER, derived_starts, starts), latest
+
+    def iter_warnings(self) -> Iterator[str]:
+        """Yield a warning if the times are less precise than the durations."""
+        roles = [role for role in _ENDS if role in self.fields]
+        if "duration" in self.fields and len(roles) == 1:
+            resolution = self.units.resolution(roles[0])
+            if resolution > self.durations.resolution:
+                yield (
+                    f"{self.fields[roles[0]].header} has a resolution of "
+                    f"{format_duration(resolution / 1e9)}, so operations that close together "
+                    "may have overlapped"
+                )
+
+    def _derive_ends(self, starts: Times) -> Times:
+        before, after = self._find_sequential("invoked", starts)
+        ends = _shift(_shift(starts, self.units.resolution("invoked") - 1), self.durations.longest)
+        ends[before] = np.minimum(ends[before], starts[after])
+        return ends
+
+    def _derive_starts(self, ends: Times) -> tuple[Times, Times]:
+        """Return the earliest starts, and the latest ends."""
+        before, after = self._find_sequential("returned", ends)
+        latest, longest = _shift(ends, self.units.resolution("returned") - 1), self.durations.longest
+        starts = _shift(ends, np.where(longest == NEVER, NEVER, -longest))
+        starts[after] = np.maximum(starts[after], latest[before])
+        return starts, latest
+
+    def _find_neighbours(self, times: Times) -> _Neighbours:
+        process = self.fields["process"].cells.codes if "process" in self.fields else np.arange(len(times))
+        order = np.lexsort((times, process))
+        follows = (np.diff(process[order]) == 0) & (times[order][1:] != NEVER)
+        before, after = order[:-1][follows], order[1:][follows]
+        return _Neighbours(before, after, times[after] - times[before])
+
+    def _find_sequential(self, role: str, times: Times) -> tuple[Rows, Rows]:
+        """Return the neighbours that need not overlap.
+
+        Raises HistoryError if times that look like Unix timestamps could also be nanoseconds since boot.
+        That is ruled out if it would make neighbours overlap.
+        """
+        before, after, gaps = self._find_neighbours(times)
+        durations = self.durations.shortest[before if role == "invoked" else after]
+        unit = self.units.by_size.get(role, "ns")
+        is_long = (durations > 0) & (durations != NEVER)
+        fits_nanoseconds = unit != "ns" and (gaps[is_long] // UNITS[unit] >= durations[is_long]).all()
+        if fits_nanoseconds and (is_long.any() or self.units.named["duration"] == "ns"):
+            problem = f"{self.fields[role].header} may be in {unit} since 1970, or in ns of another clock"
+            fix = f"use {self._advise_unit(role, unit)} or {self._advise_unit(role, 'ns')}"
+            raise HistoryError(problem, fix=fix)
+        is_sequential = (durations != NEVER) & (durations < gaps + self.units.resolution(role))
+        return before[is_sequential], after[is_sequential]
+
+    def _ask_unit(self, role: str) -> HistoryError:
+        fix = f"give it (s, ms, us or ns), as in {self._advise_unit(role, 'ms')}"
+        return HistoryError(f"{self.fields[role].header} has no unit", fix=fix)
+
+    def _advise_unit(self, role: str, unit: str) -> str:
+        if self.is_exact:
+            return f'@mapping({"duration" if role == "duration" else "time"}_unit="{unit}")'
+        return f"{{columns={role}={self.fields[role].header}:{unit}}}"
+
+
+def _shift(times: Times, by: Times | int) -> Times:
+    """Add to times; the sum is NEVER if either term is."""
+    return np.where((times == NEVER) | (by == NEVER), NEVER, times + by)

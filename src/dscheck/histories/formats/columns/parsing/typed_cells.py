@@ -1,0 +1,120 @@
+"""Parse the cells of a table into arrays by role, as its schema says."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import lru_cache, partial
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.formats.columns.cells import parse_value
+from dscheck.histories.formats.columns.functions import Functions, parse_micro_kind
+from dscheck.histories.formats.columns.inference.row_kinds import RowKind
+from dscheck.histories.formats.columns.inference.schema import Schema
+from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.formats.columns.parsing.times import Times, parse_stamps
+from dscheck.histories.formats.columns.status.evidence import gather_evidence
+from dscheck.histories.formats.columns.status.meanings import BINARY, Status
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.values import NIL, Codes, Values
+
+Step = tuple[int, int, int]
+"""A micro-operation: its kind, and the codes of its key and value."""
+
+
+@dataclass(frozen=True)
+class Cells:
+    """The parsed cells, with one entry for each row of the table."""
+
+    lines: npt.NDArray[np.int64]
+    values: Values
+    functions: Functions
+    process: Codes | None
+    """The process, or else the id of the call or transaction. None if there is neither."""
+    key: Codes
+    argument: Codes
+    result: Codes
+    """From the result's own column."""
+    value: Codes
+    """The result of a function for which the shared value column holds it."""
+    has_result: Mask
+    has_value: Mask
+    evidence: Column
+    """The `Evidence` about the outcome."""
+    steps: npt.NDArray[np.object_] | None
+    """The list of each row's micro-operations."""
+    stamps: Mapping[str, Times]
+    final: Mask | None
+
+
+def parse_cells(schema: Schema) -> Cells:
+    """Raises HistoryError, with the line, for a cell that is invalid in its role."""
+    table, values = schema.table, Values()
+    argument, result, shared = (table.codes(role, values) for role in ("argument", "result", "value"))
+    has_argument, has_result = _mark_own(table, "argument"), _mark_own(table, "result")
+    found_nothing = schema.statuses.map(lambda status: status is Status.NOT_FOUND, np.bool_)
+    is_message = found_nothing & table.calls.mark(lambda function: function.deletes_key)
+    is_argument = (table.calls.mark_value_arguments() | (schema.kind is RowKind.STEP)) & ~is_message
+    owner = next(filter(table.has, ("process", "call", "transaction")), None)
+    steps, final = table.fields.get("micro"), table.fields.get("final")
+    return Cells(
+        lines=np.asarray(table.lines, np.int64),
+        values=values,
+        functions=table.calls,
+        process=table.codes(owner, values) if owner else None,
+        key=table.codes("key", values),
+        argument=np.where(has_argument, argument, np.where(is_argument, shared, NIL)),
+        result=result,
+        value=np.where(has_result, result, shared),
+        has_result=has_result & table.mark_results(),
+        has_value=table.mark_results(),
+        evidence=gather_evidence(table, schema.statuses, schema.unused),
+        steps=steps.parse(partial(_parse_steps, values, table.is_exact)) if steps else None,
+        stamps=parse_stamps(table.fields),
+        final=final.with_cells(final.words).parse(_parse_boolean, np.bool_) if final else None,
+    )
+
+
+def _mark_own(table: Table, role: str) -> Mask:
+    """Return a mask of the rows whose argument, or result, is in its own column and not the shared one."""
+    if table.is_exact and table.has(role):
+        return ~table.fields[role].cells.mark_missing()
+    return np.full(len(table.lines), table.has(role))
+
+
+def _parse_boolean(word: str) -> bool:
+    if word and word not in BINARY:
+        raise ValueError(f"{word[:40]!r} is neither true nor false")
+    return BINARY.get(word, False)
+
+
+def _parse_steps(values: Values, is_exact: bool, cell: Any) -> list[Step]:
+    """Encode micro-operations, given as [kind, key, value] lists or as maps with such fields."""
+    listed = (cell or None) if is_exact else parse_value(cell)
+    if listed is None:
+        return []
+    if isinstance(listed, tuple | list):
+        parts = [_unpack_map(part) if isinstance(part, Mapping) else part for part in listed]
+        if all(isinstance(part, tuple | list) and len(part) == 3 for part in parts):
+            return [
+                (parse_micro_kind(name), values.code(key), values.code(item)) for name, key, item in parts
+            ]
+    raise ValueError(f"expected a list of [kind, key, value]: {str(cell)[:60]}")
+
+
+def _unpack_map(step: Mapping[str, Any]) -> tuple[Any, ...]:
+    """Return (kind, key, value) of a map such as `{"op": "r", "key": "x", "value": 1}`, or else ()."""
+    roles, items = _assign_roles(tuple(map(str, step))), list(step.values())
+    value_index = next((roles[role] for role in ("value", "result", "argument") if role in roles), None)
+    if not {"function", "key"} <= roles.keys():
+        return ()
+    return items[roles["function"]], items[roles["key"]], None if value_index is None else items[value_index]
+
+
+@lru_cache(maxsize=64)
+def _assign_roles(names: tuple[str, ...]) -> Mapping[str, int]:
+    return assign_roles(names, {}).columns

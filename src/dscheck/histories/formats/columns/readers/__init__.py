@@ -1,0 +1,1 @@
+"""The file formats that hold a table, one module for each."""

@@ -1,0 +1,111 @@
+"""JSON tables, as services log them: one object per row, on separate lines or in a list.
+
+Roles are assigned to fields as they are to CSV columns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from dscheck._engine import TableSplitter
+from dscheck.histories.formats.columns.mapping import assign_roles, is_history, parse_mapping
+from dscheck.histories.formats.columns.nested import flatten_columns
+from dscheck.histories.formats.columns.reading import read_rows
+from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_first_fields
+from dscheck.histories.history import History
+from dscheck.histories.normalize.report import Report
+from dscheck.histories.sources.column import transpose
+from dscheck.histories.sources.json_objects import Object, parse_first_objects, read_objects
+from dscheck.histories.sources.rows import Rows
+from dscheck.histories.sources.splitting import split_file
+from dscheck.histories.sources.wrapped import unwrap_rows
+
+NAME: Final = "json"
+SUMMARY: Final = "JSON logs of services: one object per row; map fields with --columns"
+
+_ROWS_TO_DETECT: Final = 16
+_EVENTS: Final = {"invoke", "ok", "fail", "info", "begin", "end", "note"}
+_NATIVE_FUNCTION_FIELDS: Final = ("f", "function", "type", "call")
+"""The fields of the native format that `assign_roles` may take for the function."""
+_NATIVE_TIMING_FIELDS: Final = {"type", "call", "return", "txn"}
+_EVENT_FIELDS: Final = {*NATIVE_FIELDS, "type", "process", "f", "value", "time", "index", "final"}
+_FALLBACK_SCORE: Final = 6
+"""The score of arbitrary JSON objects. It beats the fallback scores of the other JSON formats."""
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by the fields of its first rows, unless those are in the native or Jepsen format."""
+    rows = list(islice(parse_first_objects(head), _ROWS_TO_DETECT))
+    if not rows:  # the first row is longer than `head`
+        rows = [dict.fromkeys(scan_first_fields(path))]
+    if not any(rows) or any(map(_is_other_format, rows)):
+        return _FALLBACK_SCORE if any(rows) else 0
+    try:
+        headers = [name for name, _ in flatten_columns(*transpose(rows))]
+    except RecursionError:  # `read` reports this error
+        return _FALLBACK_SCORE
+    if is_history(headers, {}):
+        return 97
+    return 96 if _has_misleading_fields(rows) else _FALLBACK_SCORE
+
+
+def _has_misleading_fields(rows: Sequence[Object]) -> bool:
+    """Return whether rows without any event have a field by which another JSON format is recognised."""
+    if any(str(row.get("type")).lstrip(":") in _EVENTS for row in rows):
+        return False
+    names = {name for row in rows for name in row}
+    has_foreign = any(name not in _EVENT_FIELDS and not name.startswith("x-") for name in names)
+    if "type" in names:
+        return has_foreign or "process" not in names
+    return has_foreign and not names.isdisjoint(NATIVE_FIELDS)
+
+
+def _is_other_format(row: Object) -> bool:
+    """Return whether a row, even an incomplete one, is in the native, Jepsen or TimeKiller format."""
+    if "dscheck" in row or {"sts", "cts", "ops"} <= row.keys():
+        return True
+    if "type" not in row and {"call", "value"} <= row.keys():  # a native one has an argument or a result
+        return False
+    if "process" not in row and isinstance(row.get("type"), str) and row["type"].lstrip(":") not in _EVENTS:
+        return False
+    headers = list(row)
+    roles = assign_roles(headers, {}).columns
+    process_field, function_field = (
+        headers[roles[role]] if role in roles else "" for role in ("process", "function")
+    )
+    if (
+        process_field not in ("", "process")
+        or function_field not in ("", *_NATIVE_FUNCTION_FIELDS)
+        or not row.keys() & _NATIVE_TIMING_FIELDS
+    ):
+        return False
+    return function_field != "type" or str(row["type"]) in _EVENTS
+
+
+def read(
+    path: Path, *, columns: str | Mapping[str, str] | None = None, truncated: bool | None = None
+) -> History:
+    """Read the file. `columns` is "role=column,...". If `truncated`, an incomplete last row is ignored.
+
+    Raises HistoryError if the file is malformed.
+    """
+    return read_rows([load_rows(path, columns=columns, truncated=truncated)], NAME, columns)
+
+
+def load_rows(
+    path: Path, *, columns: str | Mapping[str, str] | None = None, truncated: bool | None = None
+) -> Rows:
+    """Return the cells of the file, or of the one list of operations in it."""
+    split = split_file(path, TableSplitter.for_json())
+    if split is None:
+        objects, lines, is_truncated = read_objects(path, truncated=bool(truncated))
+        rows = Rows(*transpose(objects), lines, Report(path), truncated_rows=int(is_truncated))
+    else:
+        rows = Rows(split.names, split.columns, split.lines, Report(path))
+    return unwrap_rows(rows, parse_mapping(columns))
+
+
+__all__ = ["NAME", "SUMMARY", "load_rows", "read", "recognises"]

@@ -1,0 +1,33 @@
+"""The Parquet format. Roles are assigned as for CSV, and times may be Parquet timestamps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from dscheck.histories.formats.columns.reading import read_rows
+from dscheck.histories.history import History
+from dscheck.histories.sources.parquet import PARQUET_MAGIC, load_parquet
+from dscheck.histories.sources.rows import Rows
+
+NAME: Final = "parquet"
+SUMMARY: Final = "a Parquet table, with columns as for csv; needs pyarrow"
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its magic number."""
+    return 95 if head.startswith(PARQUET_MAGIC) else 0
+
+
+def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
+    """Read the file. `columns` is "role=column,...". `line` is the row number, from 1.
+
+    Raises HistoryError if the table is invalid or pyarrow is not installed.
+    """
+    return read_rows([load_rows(path)], NAME, columns)
+
+
+def load_rows(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Rows:
+    """Return the cells of the file."""
+    return load_parquet(path)

@@ -1,0 +1,28 @@
+"""Read a table of an SQLite file."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from dscheck.histories.formats.columns.mapping import parse_mapping
+from dscheck.histories.formats.columns.reading import read_rows
+from dscheck.histories.history import History
+from dscheck.histories.sources.databases import is_sqlite, load_sqlite
+
+NAME: Final = "sqlite"
+SUMMARY: Final = "a table in an SQLite file, with columns as for csv"
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its magic number."""
+    return 95 if is_sqlite(head) else 0
+
+
+def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:
+    """Read a table. `columns` is "role=column,...", and `table` is its name. `line` counts rows from 1.
+
+    Raises HistoryError if the table is invalid.
+    """
+    return read_rows([load_sqlite(path, parse_mapping(columns), table)], NAME, columns)

@@ -1,0 +1,37 @@
+"""The xlsx format: a sheet whose cells are read like those of CSV."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from dscheck.histories.formats.columns.mapping import parse_mapping
+from dscheck.histories.formats.columns.reading import read_rows
+from dscheck.histories.history import History
+from dscheck.histories.normalize.archives import ZIP_MAGIC, is_workbook
+from dscheck.histories.sources.rows import Rows
+from dscheck.histories.sources.workbook import load_sheet
+
+NAME: Final = "xlsx"
+SUMMARY: Final = "a sheet of an Excel workbook, with columns as for csv"
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its magic number and its members."""
+    return 95 if head.startswith(ZIP_MAGIC) and is_workbook(path) else 0
+
+
+def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:
+    """Read the sheet `table`, or else the only one with a history. `line` is the sheet's row number.
+
+    Raises HistoryError if the table is invalid or the choice is ambiguous.
+    """
+    return read_rows([load_rows(path, columns=columns, table=table)], NAME, columns)
+
+
+def load_rows(
+    path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None
+) -> Rows:
+    """Return the cells of the sheet."""
+    return load_sheet(path, parse_mapping(columns), table)

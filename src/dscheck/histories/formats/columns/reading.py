@@ -1,0 +1,260 @@
+"""Build a history from a table that has one of three kinds of rows.
+
+* One operation per row: a function, and optionally a process, key, argument, result, outcome, and times.
+* One event per row, as in Jepsen: `event` is invoke, ok, fail or info. A process or a call id pairs each call
+  with its return.
+* One micro-operation per row: a `transaction`, its process, a function (r, w or append), a key and a value.
+
+A single value column holds the result of reads and the argument of other functions. Without times, only the
+order of each process's rows is known. The account lists guesses and omissions, and `hints["warnings"]` the
+information that the table lacks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck._compat import aliases
+from dscheck.common.account import Omission
+from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import count_groups
+from dscheck.histories.formats.columns.functions import returns_value
+from dscheck.histories.formats.columns.inference.questions import OpenQuestions
+from dscheck.histories.formats.columns.inference.row_kinds import RowKind
+from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
+from dscheck.histories.formats.columns.mapping import Roles, assign_roles, parse_mapping, strip_units
+from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
+from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
+from dscheck.histories.formats.columns.rows.events import OVERLAP_FIX, read_event_rows
+from dscheck.histories.formats.columns.rows.expiry import allow_expiry
+from dscheck.histories.formats.columns.rows.operations import Operations, build_history, read_operation_rows
+from dscheck.histories.formats.columns.rows.pipelining import has_overlaps, split_processes
+from dscheck.histories.formats.columns.rows.transactions import read_transaction_rows
+from dscheck.histories.formats.columns.status.meanings import normalise_word
+from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import History, OtherReadings
+from dscheck.histories.normalize.report import list_omissions
+from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.concatenation import concatenate
+from dscheck.histories.sources.initial_fields import with_initial_fields
+from dscheck.histories.sources.locations import find_common_folder, unpack_errors, unpack_lines
+from dscheck.histories.sources.rows import Rows
+from dscheck.histories.unused_columns import with_unused_columns
+from dscheck.histories.validation import validate
+
+_ROW_READERS: Final = {
+    RowKind.OPERATION: read_operation_rows,
+    RowKind.EVENT: read_event_rows,
+    RowKind.STEP: read_transaction_rows,
+}
+
+
+def read_table(table: Table) -> History:
+    """Build the history in a table.
+
+    Raises OpenQuestions if it is ambiguous, and HistoryError, with the line, if it is invalid.
+    """
+    filtered, dropped = table.filter_operations()
+    schema = infer_schema(filtered)
+    cells = parse_cells(schema)
+    resolver = OutcomeResolver(result_column=_find_result_column(schema))
+    operations = _ROW_READERS[schema.kind](schema, cells, resolver)
+    history, rows = build_history(schema, cells, operations)
+    if deferred := schema.table.calls.deferred:
+        history = replace(history, hints={**history.hints, "values_as_arguments": list(deferred)})
+    history = _separate_overlaps(schema, history)
+    history = _with_other_readings(schema, cells, history, tuple(resolver.iter_omissions()))
+    history = allow_expiry(schema.table, history, rows, operations.owners)
+    if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
+        history = replace(history, hints={**history.hints, "warnings": warnings})
+    if columns := _collect_unused(schema):
+        lines, ignored = cells.lines[operations.owners], _list_declined(table)
+        history = with_unused_columns(history, columns, lines, ignored=ignored, named=table.named)
+    left_out = [*_report_dropped_rows(table, dropped), *_iter_omissions(schema, operations, history)]
+    return with_account(history, guesses=schema.guesses, left_out=left_out)
+
+
+def read_exact_table(
+    name: str,
+    format: str,
+    columns: Mapping[str, Sequence[Any]],
+    lines: Sequence[int],
+    units: Mapping[str, str],
+) -> History:
+    """Build a history from columns keyed by role, whose values, keys and processes are Python values.
+
+    MISSING is an argument or a result that was not given; then the role `value` may have it. Times, outcomes,
+    errors and functions are parsed as in any table. Raises HistoryError if the rows are invalid.
+    """
+    named = {role: role for role in columns}
+    roles = Roles(list(columns), {role: at for at, role in enumerate(columns)}, dict(units), {}, named)
+    cells = list(map(Column.of, columns.values()))
+    return read_table(Table(name, format, cells, lines, roles, named, is_exact=True))
+
+
+def _find_result_column(schema: Schema) -> str:
+    """Return the header of an unused column that only reads fill, if no column is the result; else ""."""
+    table = schema.table
+    if table.has("result") or table.has("value") or not table.has("function"):
+        return ""
+    is_read = table.calls.mark(returns_value)
+    filled = ((column.header, ~column.cells.mark_empty()) for column in schema.unused)
+    return next((header for header, rows in filled if rows.any() and is_read[rows].all()), "")
+
+
+def _separate_overlaps(schema: Schema, history: History) -> History:
+    """Split the processes whose calls overlap. Raises HistoryError if those calls have no ids."""
+    if schema.may_overlap:
+        return split_processes(history)
+    if has_overlaps(history):
+        try:
+            validate(history)
+        except HistoryError as error:
+            error.fix = None if schema.kind is RowKind.STEP else OVERLAP_FIX
+            raise
+    return history
+
+
+def _with_other_readings(
+    schema: Schema, cells: Cells, history: History, ambiguous: tuple[Omission, ...]
+) -> History:
+    """Read the rows again with the ambiguous operations resolved, unless that gives an invalid history."""
+    if not ambiguous:
+        return history
+    history = with_account(history, left_out=ambiguous)
+    readings = [Reading.LITERAL]
+    if any(evidence.suspected for evidence in cells.evidence.distinct):
+        readings.append(Reading.UNRELATED)
+    others = []
+    for reading in readings:
+        try:
+            operations = _ROW_READERS[schema.kind](schema, cells, OutcomeResolver(reading))
+            other, _ = build_history(schema, cells, operations)
+            others.append(split_processes(other) if schema.may_overlap else other)
+            validate(others[-1])
+        except HistoryError:
+            return history
+    return replace(history, other_readings=OtherReadings(ambiguous, tuple(others)))
+
+
+def _collect_unused(schema: Schema) -> dict[str, Column]:
+    columns: dict[str, Column] = {}
+    for column in schema.unused:
+        header = column.header
+        while header in columns:
+            header += "'"
+        columns[header] = column.cells
+    return columns | dict(schema.table.ignored)
+
+
+def _list_declined(table: Table) -> list[str]:
+    """Return the headers of the times to live, if `ttl=` declares that keys did not expire."""
+    headers = table.roles.headers if table.named.get("ttl") == "" else ()
+    return [header.strip() for header in headers if "ttl" in assign_roles([header], {}).columns]
+
+
+def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
+    """Count the dropped rows. One that contains a function name may be an operation with other fields."""
+    if not count:
+        return
+    rows = np.flatnonzero(~table.mark_operations())
+    functions = table.fields["function"].vocabulary if table.has("function") else set()
+    is_similar = np.zeros(count, np.bool_)
+    for column in table.all_fields:
+        is_similar |= column.cells.take(rows).map(lambda cell: normalise_word(cell) in functions, np.bool_)
+    similar = rows[is_similar]
+    remedy = f"skip them with {format_option('ignore_lines', 'REGEX')}"
+    yield count_omission(count - len(similar), "row", "without an operation", remedy=remedy)
+    if len(similar):
+        reason = f"a function in another field, first on line {table.lines[similar[0]]:,}"
+        remedy = f"read them with a mapping, or {remedy}"
+        yield count_omission(len(similar), "row", reason, remedy=remedy, may_hide=True)
+
+
+def _iter_omissions(schema: Schema, operations: Operations, history: History) -> Iterator[Omission]:
+    if schema.kind is RowKind.STEP:
+        empty = count_groups(operations.owners) - len(history)
+        yield count_omission(empty, "transaction", "without steps", ignored=True)
+    has_order = history.ordered_in_time or schema.table.has("process") or schema.kind is RowKind.STEP
+    if not has_order and len(history) > 1:
+        remedy = f"name the columns: {format_option('columns', 'process=...,invoked=...,returned=...')}"
+        if schema.table.is_exact:
+            remedy = "give each operation a process or times"
+        yield Omission("the order of the rows", 1, "no column is the process or a time", remedy, True)
+
+
+def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
+    """Yield warnings about information that the table lacks."""
+    table = schema.table
+    if not history.ordered_in_time:
+        if table.has("process") or table.has("transaction"):
+            yield "the table has no times, so only the order of rows within each process is used"
+        else:
+            yield "the table has neither times nor processes"
+    if schema.kind is RowKind.EVENT and not table.has("event"):
+        yield "no column distinguishes calls from returns, so the first row with each id is taken as the call"
+    columns = [table.fields[role].cells for role in VALUE_ROLES if table.has(role) and not table.is_exact]
+    has_null = any(type(None) in cells.types for cells in columns)
+    if has_null and any((cells.mark_empty() & cells.mark_type(str)).any() for cells in columns):
+        yield "both null and the empty string are read as nil"
+    if schema.kind is RowKind.OPERATION:
+        yield from table.clock.iter_warnings()
+
+
+aliases.names(__name__, {"history_of": "read_table"})
+
+
+def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, str] | None) -> History:
+    """Build the history. Raises HistoryError if the table is invalid."""
+    mapping = parse_mapping(columns)
+    if len(parts) == 1:
+        return _build_history(parts[0], parts[0].report.path, format, mapping)
+    paths = [part.report.path for part in parts]
+    names = strip_units(mapping, [header for part in parts for header in part.headers])
+    with unpack_errors(paths), _locate_questions(paths):
+        rows, merged = concatenate(parts, names)
+        mapping = merged | {
+            role: merged[role] + mapping[role].removeprefix(name)
+            for role, name in names.items()
+            if role in merged
+        }
+        history = _build_history(rows, find_common_folder(paths), format, mapping)
+        validate(history)
+        roles = assign_roles(rows.headers, mapping).columns
+        if history.ordered_in_time and not roles.keys() & {"time", "invoked", "returned"}:
+            problem = "the files have no times, so the order of their events is unknown"
+            raise HistoryError(problem, fix="record a time in each row")
+    return unpack_lines(history, paths)
+
+
+@contextmanager
+def _locate_questions(paths: Sequence[Path]) -> Iterator[None]:
+    """Give each open question about a row the name of its file, and its line there."""
+    try:
+        yield
+    except OpenQuestions as error:
+        for question in error.questions:
+            with suppress(HistoryError), unpack_errors(paths):
+                raise question  # noqa: B904 - it is only passed through `unpack_errors`
+            question.file = None if question.line is None else Path(str(question.file)).name
+        raise
+
+
+def _build_history(rows: Rows, path: Path, format: str, mapping: Mapping[str, str]) -> History:
+    history = read_table(Table.from_columns(path, format, rows.headers, rows.columns, rows.lines, mapping))
+    history = with_initial_fields(history, rows.report.documents)
+    history.hints.update({"partial": True} if rows.truncated_rows else {})
+    truncated = count_omission(rows.truncated_rows, "row", "the last one is incomplete")
+    unchosen = [omission for omission in rows.report.left_out if omission.ignored]  # the other tables
+    others = [omission for omission in list_omissions(rows.report) if omission not in unchosen]
+    history = with_account(history, guesses=rows.report.guesses, left_out=[truncated, *others])
+    return with_account(history, left_out=unchosen, warn=False)

@@ -1,0 +1,94 @@
+"""Read tables with one event per row, pairing calls with returns by process or by call id."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import Rows, check_rows, combine
+from dscheck.histories.formats.columns.functions import Functions
+from dscheck.histories.formats.columns.inference.schema import Schema
+from dscheck.histories.formats.columns.parsing.typed_cells import Cells
+from dscheck.histories.formats.columns.rows.operations import Operations, resolve_calls
+from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import NEVER
+from dscheck.histories.sources.column import Mask
+
+OVERLAP_FIX: Final = "if its calls may overlap, name the column of their ids: {columns=call=...}"
+
+
+def read_event_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
+    """The events happened in the order of the rows, or in that of their times if the calls have ids."""
+    table = schema.table
+    times, order = table.times("time"), np.arange(len(cells.lines))
+    if times is not None:
+        check_rows(times == NEVER, table.lines, "the row has no time")
+        order = np.argsort(times, kind="stable") if table.has("call") else order
+    calls, returns = _pair_events(table, schema.is_call, order)
+    returned = returns != calls
+    _check_pairs(table, calls, calls[returned], returns[returned])
+    if times is not None:
+        problem = "the operation returns before it is invoked"
+        check_rows(times[returns] < times[calls], cells.lines[returns].tolist(), problem)
+    functions = Functions(cells.functions.names.take(calls), cells.functions.declared)
+    evidence = combine(
+        lambda said, has_returned: said if has_returned else Evidence(None),
+        cells.evidence.take(returns),
+        returned,
+    )
+    resolved = resolve_calls(cells, functions, returns, evidence, returned, resolver)
+    owners = np.arange(len(order))
+    owners[returns] = calls
+    if times is None:
+        return Operations(calls, owners, resolved, None, order=(calls, returns))
+    return Operations(calls, owners, resolved, (times[calls], times[returns]))
+
+
+def _pair_events(table: Table, is_call: Mask, order: Rows) -> tuple[Rows, Rows]:
+    """Return the rows of the calls, and those of their returns. A pending call stands for its own return."""
+    ids = table.fields["call" if table.has("call") else "process"]
+    if table.has("call"):
+        check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no call")
+    by_id = np.argsort(ids.cells.codes[order], kind="stable")
+    rows = order[by_id]
+    is_first = np.diff(ids.cells.codes[rows], prepend=-1) != 0
+    is_call = is_call[rows] if table.has("event") else is_first
+    is_pending = np.roll(is_call, 1) & ~is_first
+    if (invalid := np.flatnonzero(is_call == is_pending)).size:
+        earliest = invalid[np.argmin(by_id[invalid])]
+        caller, line = _format_caller(table, rows[earliest]), table.lines[rows[earliest]]
+        if not is_call[earliest]:
+            raise HistoryError(f"{caller} returns without an invocation", line=line)
+        fix = None if table.has("call") else OVERLAP_FIX
+        raise HistoryError(f"{caller} already has a pending operation", line=line, fix=fix)
+    partner = np.zeros(len(rows), np.intp)
+    partner[rows] = np.where(np.roll(is_pending, -1), np.roll(rows, -1), rows)
+    calls = order[np.sort(by_id[is_call])]
+    return calls, partner[calls]
+
+
+def _check_pairs(table: Table, calls: Rows, completed: Rows, returns: Rows) -> None:
+    """Raise HistoryError unless each call has a function, and its return has the same one or none."""
+    names, is_named = table.calls.names, table.calls.mark_named()
+    if (unnamed := calls[~is_named[calls]]).size:
+        raise HistoryError("the row has no function", line=table.lines[unnamed[0]])
+    invalid = is_named[returns]
+    if table.has("event"):
+        invalid &= names.codes[returns] != names.codes[completed]
+    if not invalid.any():
+        return
+    call, row = completed[np.argmax(invalid)], returns[np.argmax(invalid)]
+    if table.has("event"):
+        problem = f"{names[row]} returns, but the pending operation is {names[call]}"
+        raise HistoryError(problem, line=table.lines[row])
+    fix = "name the column that distinguishes calls from returns: {columns=event=...}"
+    problem = f"two rows of {_format_caller(table, row)} have a function"
+    raise HistoryError(problem, line=table.lines[row], fix=fix)
+
+
+def _format_caller(table: Table, row: int) -> str:
+    role = "call" if table.has("call") else "process"
+    return f"{role} {table.fields[role].cells[row]}"

@@ -1,0 +1,136 @@
+"""Time-to-live columns: a key that has expired is not a lost write.
+
+No data type models expiry. So the operations that may have seen it count as unknown, and the history holds
+only if it also holds without any expiry (see `History.other_readings`). A value that is read after its
+time to live is a doubt.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Omission
+from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.formats.columns.cells import UNITS, is_error, parse_time
+from dscheck.histories.formats.columns.fields import Rows, group_rows
+from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, History, OtherReadings
+from dscheck.histories.values import NIL
+from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.meanings import meanings
+
+_MAX_LIFETIME: Final = 10**9
+"""A larger number may be the time of expiry instead."""
+
+
+def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> History:
+    """Make the operations indeterminate whose results expiry may explain.
+
+    Args:
+        rows: the row of the table that each operation begins in.
+        owners: for each row of the table, the row that its operation begins in.
+    """
+    if not table.has("ttl"):
+        return history
+    lifetimes = np.full(len(owners), NEVER)
+    np.minimum.at(lifetimes, owners, table.fields["ttl"].parse(partial(_parse_lifetime, table), np.int64))
+    header = table.roles.header("ttl")
+    remedy = f"if keys did not expire, use {format_option('columns', 'ttl=')}"
+    reason = f"a value was read after it may have expired, by column {header}"
+    late = _count_late_reads(history, lifetimes[rows])
+    unit = (
+        ""
+        if "ttl" in table.roles.units
+        else f"give the unit, as in {format_option('columns', f'ttl={header}:s')}; "
+    )
+    history = with_account(history, left_out=[Omission("expiry", late, reason, unit + remedy, True)])
+    if not (suspect := _mark_suspects(history, lifetimes[rows])).any():
+        return history
+    reason = f"the key may have expired, by column {header}: counted as unknown"
+    omission = count_omission(int(suspect.sum()), "result", reason, remedy=remedy, may_hide=True)
+    readings = history.other_readings or OtherReadings((), (history,))
+    cautious = replace(
+        history,
+        outcome=np.where(suspect, INFO, history.outcome).astype(np.uint8),
+        returned=np.where(suspect, NEVER, history.returned),
+        result=np.where(suspect, NIL, history.result),
+        other_readings=replace(readings, omissions=(*readings.omissions, omission)),
+    )
+    return with_account(cautious, left_out=[omission])
+
+
+def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int:
+    """Count the reads of a value that began after each write of it may have expired."""
+    starts, ends = history.invoke_time, history.return_time
+    if starts is None or ends is None or history.micro is not None:
+        return 0
+    is_read = history.calls(*(name for name, one in meanings(history.functions).items() if one.is_lookup))
+    value = np.where(is_read, history.result, history.argument)
+    pairs, _ = group_rows(*(np.unique(codes, return_inverse=True)[1] for codes in (history.key, value)))
+    writes = ~is_read & (history.outcome != FAIL) & (value != NIL)
+    expires = (lifetimes != NEVER) & (ends != NEVER)
+    expiries = np.full(len(history), -NEVER)
+    np.maximum.at(expiries, pairs[writes], np.where(expires, ends + lifetimes, NEVER)[writes])
+    latest = expiries[pairs]
+    return int((is_read & (history.outcome == OK) & (latest != -NEVER) & (starts > latest)).sum())
+
+
+def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+    if history.micro is not None:
+        return _mark_transactions(history) & bool((lifetimes != NEVER).any())
+    declared = meanings(history.functions).items()
+    is_read = history.calls(*(name for name, one in declared if one.is_lookup))
+    overwrites = history.calls(*(name for name, one in declared if one.overwrites))
+    deletes = history.calls(*(name for name, one in declared if one.deletes_key))
+    is_cas = history.calls(*(name for name, one in declared if one.argument is ArgumentKind.OLD_AND_NEW))
+    starts, ends = history.invoke_time, history.return_time
+    expiring = ~is_read & (history.outcome != FAIL) & (lifetimes != NEVER)
+    keys = np.unique(history.key, return_inverse=True)[1]
+    expiries = np.full(len(history), NEVER)
+    np.minimum.at(
+        expiries, keys[expiring], -NEVER if starts is None else starts[expiring] + lifetimes[expiring]
+    )
+    is_late = expiries[keys] != NEVER if ends is None else expiries[keys] <= ends
+    # after an append or an increment, even a read that finds something may show that the key was reset
+    depends_on_state = ~(is_read | overwrites | deletes | is_cas)
+    found_something = is_read & (history.result != NIL) & ~np.isin(keys, keys[depends_on_state])
+    suspect: npt.NDArray[np.bool_] = is_late & (history.outcome == OK) & ~found_something
+    suspect &= ~overwrites
+    return suspect
+
+
+def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:
+    """Return the committed transactions that found nothing under some key."""
+    marked = np.zeros(len(history), np.bool_)
+    if (micro := history.micro) is not None:
+        rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
+        marked[rows[(micro.kind == READ) & (micro.value == NIL)]] = True
+    marked &= history.outcome == OK
+    return marked
+
+
+def _parse_lifetime(table: Table, cell: Any) -> int:
+    """Return the shortest lifetime in ns that a cell may mean; NEVER for no expiry (empty, 0 or negative).
+
+    Without a unit, the cell may count milliseconds, or the ticks of times that have no unit either.
+    """
+    if not is_error(cell):
+        return NEVER
+    durations, unit = rewrite_durations([str(cell)])
+    if durations:
+        return int(durations[str(cell)]) * UNITS[unit] or NEVER
+    with suppress(ValueError):
+        amount = parse_time(cell, "ns") or 0
+        if amount <= 0:
+            return NEVER
+        unit = table.roles.units.get("ttl") or ("ns" if "ns" in table.units.defaulted.values() else "ms")
+        return int(amount * UNITS[unit]) if amount < _MAX_LIFETIME else 0
+    return 0

@@ -1,0 +1,142 @@
+"""Build a history from the rows of calls and of their returns, which may be the same rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.building import positions
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import Rows, check_rows, zip_columns
+from dscheck.histories.formats.columns.functions import Functions
+from dscheck.histories.formats.columns.inference.schema import Schema
+from dscheck.histories.formats.columns.parsing.times import Times
+from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
+from dscheck.histories.formats.columns.status.resolution import Case, OutcomeResolver, Reading
+from dscheck.histories.history import INFO, NEVER, OK, History, MicroOperations
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.functions import ArgumentKind
+
+
+class Resolved(NamedTuple):
+    """What depends on the reading of ambiguous outcomes, for each operation."""
+
+    names: Column
+    outcome: npt.NDArray[np.uint8]
+    result: Codes
+
+
+@dataclass(frozen=True)
+class Operations:
+    """The operations of a table, in any order."""
+
+    rows: Rows
+    """The row of each call, or of each transaction's first step."""
+    owners: Rows
+    """For each row of the table, the one of `rows` that it belongs to."""
+    resolved: Resolved
+    times: tuple[Times, Times] | None
+    order: tuple[Times, Times] | None = None
+    """The real-time order of the calls and returns, if it is known without times."""
+    steps: Sequence[Sequence[Step]] | npt.NDArray[np.object_] | None = None
+
+
+def read_operation_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
+    """A row without a status is ok if it has a completion time."""
+    rows = np.arange(len(cells.lines))
+    returned = np.ones(len(rows), np.bool_)
+    if schema.intervals is not None:
+        starts, ends = schema.intervals
+        check_rows(starts == NEVER, schema.table.lines, "the row has no invocation time")
+        returned = ends != NEVER
+    resolved = resolve_calls(cells, cells.functions, rows, cells.evidence, returned, resolver)
+    return Operations(rows, rows, resolved, schema.intervals, steps=cells.steps)
+
+
+def resolve_calls(
+    cells: Cells,
+    functions: Functions,
+    returns: Rows,
+    evidence: Column,
+    returned: Mask,
+    resolver: OutcomeResolver,
+) -> Resolved:
+    """Return the outcomes and results of some calls, given the row of each one's return, if it `returned`."""
+    is_shared = functions.mark(lambda function: function.value_is_result)
+    result = np.where(is_shared, cells.value[returns], cells.result[returns])
+    has_result = np.where(is_shared, cells.has_value[returns], cells.has_result[returns])
+    has_result |= functions.mark(lambda function: function.argument is ArgumentKind.STEPS) | ~returned
+    cases = zip_columns(functions.names, evidence, has_result, returned)
+    outcome, implied = np.zeros(len(cases.distinct), np.uint8), {}
+    for code, count in enumerate(np.bincount(cases.codes).tolist()):
+        name, said, is_given, has_returned = cases.distinct[code]
+        row = resolver.resolve(Case(name, functions.declared.get(name), said, is_given), count)
+        if not has_returned and row.outcome not in (None, INFO) and resolver.reading is Reading.CAUTIOUS:
+            line = int(cells.lines[returns[cases.first_rows[code]]])
+            raise HistoryError("the row has an outcome but no completion time", line=line)
+        outcome[code] = INFO if row.is_unread or not has_returned else row.outcome or OK
+        if row.result is not None:
+            implied[code] = cells.values.code(row.result[0])
+    for value in set(implied.values()):
+        result[np.isin(cases.codes, [code for code in implied if implied[code] == value])] = value
+    outcomes = outcome[cases.codes]
+    return Resolved(functions.names, outcomes, np.where(outcomes == INFO, NIL, result))
+
+
+def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple[History, Rows]:
+    """Return the history, and the row of the table that each of its operations begins in.
+
+    Raises HistoryError if an operation returns before it is invoked.
+    """
+    names, outcome, result = operations.resolved
+    sequence = 2 * np.arange(len(outcome))
+    starts, ends = operations.times or operations.order or (sequence, sequence + 1)
+    ends = np.where(outcome == INFO, NEVER, ends)
+    if (backwards := np.flatnonzero(ends < starts)).size:
+        first, last = starts[backwards[0]], ends[backwards[0]]
+        problem = f"the operation returns at {last:,} ns, before it is invoked at {first:,} ns"
+        raise HistoryError(problem, line=int(cells.lines[operations.rows[backwards[0]]]))
+    invoked, returned = positions(starts, ends)
+    order = np.argsort(invoked, kind="stable")
+    rows = operations.rows[order]
+    is_transaction = schema.table.has("transaction")
+    stamps = {role: times[rows] for role, times in cells.stamps.items()}
+    final = None if cells.final is None else np.isin(rows, operations.owners[cells.final])
+    history = History(
+        process=rows.copy() if cells.process is None else cells.process[rows],
+        function=names.codes[order].astype(np.uint16),
+        outcome=outcome[order],
+        key=np.full(len(rows), NIL) if is_transaction else cells.key[rows],
+        argument=np.full(len(rows), NIL) if is_transaction else cells.argument[rows],
+        result=result[order],
+        invoked=invoked[order],
+        returned=returned[order],
+        functions=tuple(names.distinct),
+        values=cells.values,
+        line=cells.lines[rows],
+        invoke_time=starts[order] if operations.times else None,
+        return_time=ends[order] if operations.times else None,
+        ordered_in_time=bool(operations.times or operations.order),
+        micro=None if operations.steps is None else _build_micro([operations.steps[at] for at in order]),
+        begin_stamp=stamps.get("begin_stamp"),
+        commit_stamp=stamps.get("commit_stamp"),
+        name=schema.table.name,
+        format=schema.table.format,
+        final=final if final is not None and final.any() else None,
+    )
+    return history, rows
+
+
+def _build_micro(steps: Sequence[Sequence[Step]]) -> MicroOperations:
+    flat = np.array([step for listed in steps for step in listed], np.int64).reshape(-1, 3)
+    return MicroOperations(
+        offsets=np.cumsum([0, *map(len, steps)], dtype=np.int64),
+        kind=flat[:, 0].astype(np.uint8),
+        key=np.ascontiguousarray(flat[:, 1]),
+        value=np.ascontiguousarray(flat[:, 2]),
+    )

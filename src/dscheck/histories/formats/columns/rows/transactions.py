@@ -1,0 +1,174 @@
+"""Read tables with one micro-operation per row. The rows of transactions may be interleaved."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import check_rows, combine, group_rows, zip_columns
+from dscheck.histories.formats.columns.functions import MARKERS, STEPS, parse_micro_kind
+from dscheck.histories.formats.columns.inference.row_kinds import DERIVED_ID
+from dscheck.histories.formats.columns.inference.schema import Schema
+from dscheck.histories.formats.columns.parsing.times import Times
+from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
+from dscheck.histories.formats.columns.rows.operations import Operations, Resolved
+from dscheck.histories.formats.columns.status.meanings import Status
+from dscheck.histories.formats.columns.status.resolution import Case, Evidence, OutcomeResolver, RowOutcome
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, SCAN
+from dscheck.histories.sources.column import Codes, Column, Mask
+from dscheck.histories.values import NIL
+from dscheck.specifications.meanings import declared_functions
+
+_DEFINITE: Final = {None, Status.OK, Status.FAILED, Status.UNKNOWN}
+_KEY_VALUE_NAMES: Final = {"read": "get", "delete": "delete"}
+"""The steps that may find nothing, and the function of a key-value store that each is like."""
+
+
+class _Row(NamedTuple):
+    """A step of a transaction, or a row that begins or ends it."""
+
+    line: int
+    marker: str | None
+    step: Step | None
+    """None for a marker, and for a read without a result."""
+    outcome: int | None
+    evidence: Evidence
+
+
+def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
+    """A transaction lasts from its rows' earliest invocation to their latest completion."""
+    table = schema.table
+    ids = table.fields["transaction"]
+    check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no transaction")
+    processes = table.fields.get("process", ids)
+    numbers, first_rows = group_rows(processes.cells.codes, ids.cells.codes)
+    grouped: list[list[_Row]] = [[] for _ in first_rows]
+    for number, row in zip(numbers.tolist(), _parse_rows(table, cells, resolver), strict=True):
+        grouped[number].append(row)
+    markers = cells.functions.names.recode(MARKERS.get)
+    has_begins, has_commits = "begin" in markers, "commit" in markers
+    kept, outcomes, steps = [], [], []
+    for number, rows in enumerate(grouped):
+        if all(row.marker for row in rows):
+            continue
+        name = ids.cells[first_rows[number]]
+        is_autocommit = has_begins and len(rows) == 1 and str(name).startswith(DERIVED_ID)
+        is_marked = any(row.marker for row in rows) or (has_commits and not is_autocommit)
+        outcome = (
+            _resolve_by_markers(rows, resolver, has_commits) if is_marked else _resolve_by_steps(rows, name)
+        )
+        dropped = (FAIL, INFO) if is_marked and outcome == OK else ()
+        kept.append(number)
+        outcomes.append(outcome)
+        steps.append([row.step for row in rows if row.step and row.outcome not in dropped])
+    resolved = Resolved(
+        Column.repeat("txn", len(kept)), np.array(outcomes, np.uint8), np.full(len(kept), NIL)
+    )
+    times = None
+    if schema.intervals is not None:
+        is_end = markers.map(lambda marker: marker in ("commit", "abort"), np.bool_)
+        if not any(markers.distinct):
+            check_rows(schema.intervals[0] == NEVER, table.lines, "the row has no invocation time")
+        starts, ends = (times[kept] for times in _merge_intervals(*schema.intervals, numbers, is_end))
+        check_rows(starts == NEVER, cells.lines[first_rows[kept]].tolist(), "the row has no invocation time")
+        resolved.outcome[(resolved.outcome == OK) & (ends == NEVER)] = INFO
+        times = starts, np.where(ends == NEVER, starts, ends)
+    return Operations(
+        first_rows[kept], first_rows[numbers], resolved, times, steps=steps if any(steps) else None
+    )
+
+
+def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_Row]:
+    names = combine(_rename_missed_delete, cells.functions.names, cells.evidence)
+    kinds = table.fields["function"].with_cells(names).parse(_parse_kind, np.int64)
+    cases = zip_columns(names, cells.evidence, cells.has_value)
+    counts = np.bincount(cases.codes).tolist()
+    resolved = [
+        _resolve_row(case, count, resolver) for case, count in zip(cases.distinct, counts, strict=True)
+    ]
+    values = np.where((kinds == READ) | (kinds == SCAN), cells.value, cells.argument)
+    rows = []
+    columns = cells.lines, cases.codes, kinds, cells.key, values
+    for line, code, kind, key, value in zip(*(column.tolist() for column in columns), strict=True):
+        (name, evidence, _), (outcome, implied, is_unread) = cases.distinct[code], resolved[code]
+        marker = MARKERS.get(name)
+        step = None if marker or is_unread else (kind, key, NIL if implied and kind == READ else value)
+        rows.append(_Row(line, marker, step, outcome, evidence))
+    return rows
+
+
+def _rename_missed_delete(name: str, evidence: Evidence) -> str:
+    """A delete that did not find its key is a read of nil, since a step that deletes has no result."""
+    return "read" if STEPS.get(name) == "delete" and evidence.status is Status.NOT_FOUND else name
+
+
+def _parse_kind(name: str) -> int:
+    return -1 if name in MARKERS else parse_micro_kind(name)
+
+
+def _resolve_row(case: tuple[str, Evidence, bool], count: int, resolver: OutcomeResolver) -> RowOutcome:
+    name, evidence, has_result = case
+    if MARKERS.get(name) in ("begin", "abort"):
+        return RowOutcome(None)
+    name = MARKERS.get(name) or MICRO_KINDS[parse_micro_kind(name)]
+    name = "read" if name == MICRO_KINDS[READ] else name
+    function = declared_functions("kv").get(_KEY_VALUE_NAMES.get(name, ""))
+    resolved = resolver.resolve(Case(name, function, evidence, has_result), count)
+    if name == "read" and not has_result and resolved.outcome in (FAIL, INFO):
+        return resolved._replace(is_unread=True)
+    return resolved
+
+
+def _merge_intervals(starts: Times, ends: Times, numbers: Codes, is_end: Mask) -> tuple[Times, Times]:
+    """Return the interval of each transaction. It ends with its commit or abort row, if it has one."""
+    count = int(numbers.max()) + 1
+    first, last = np.full(count, NEVER), np.full(count, -NEVER)
+    np.minimum.at(first, numbers, starts)
+    counted = is_end | ~np.isin(numbers, numbers[is_end])
+    np.maximum.at(last, numbers[counted], ends[counted])
+    return first, last
+
+
+def _resolve_by_steps(rows: Sequence[_Row], name: object) -> int:
+    """Raises HistoryError if the rows disagree. A step may succeed in a transaction of unknown outcome."""
+    stated = [
+        (row, status if status in _DEFINITE else Status.UNKNOWN)
+        for row in rows
+        if (status := row.evidence.status) is not Status.NOT_FOUND
+    ]
+    if any(status is Status.UNKNOWN for _, status in stated):
+        stated = [(row, status) for row, status in stated if status not in (Status.OK, None)]
+    for row, status in stated:
+        if status is not stated[0][1]:
+            raise HistoryError(f"transaction {name} has two outcomes", line=row.line)
+    outcomes = {row.outcome for row in rows}
+    if FAIL in outcomes and not any(
+        row.evidence.timed_out and not row.evidence.found_nothing for row in rows
+    ):
+        return FAIL
+    return INFO if outcomes & {FAIL, INFO} else OK
+
+
+def _resolve_by_markers(rows: Sequence[_Row], resolver: OutcomeResolver, has_commits: bool) -> int:
+    """Return the outcome that the commit or abort row gives.
+
+    A rollback after a commit of unknown outcome proves nothing. Without either row the outcome is unknown,
+    unless the table never records commits.
+    """
+    if len(begins := [row for row in rows if row.marker == "begin"]) > 1:
+        problem = f"the transaction has already begun on line {begins[0].line:,}"
+        raise HistoryError(problem, line=begins[1].line, fix="give each attempt an id of its own")
+    commits = {row.outcome for row in rows if row.marker == "commit"}
+    unsuccessful = [row.step for row in rows if row.step and row.outcome in (FAIL, INFO)]
+    if commits:
+        outcome = OK if commits & {None, OK} else INFO if INFO in commits else FAIL
+    elif any(row.marker == "abort" for row in rows):
+        outcome = FAIL
+    else:
+        outcome = INFO if has_commits or unsuccessful else OK
+    has_lost_write = any(kind not in (READ, SCAN) for kind, _, _ in unsuccessful)
+    return INFO if outcome == OK and has_lost_write and resolver.is_failed_step_unknown() else outcome

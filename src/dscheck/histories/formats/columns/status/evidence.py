@@ -1,0 +1,363 @@
+"""Find the columns that say something about outcomes, and gather what they say about each row."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from http import HTTPStatus
+from itertools import chain
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.account import Guess
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import is_error, parse_error, parse_status
+from dscheck.histories.formats.columns.fields import Field, combine
+from dscheck.histories.formats.columns.functions import returns_value
+from dscheck.histories.formats.columns.inference.questions import OpenQuestions
+from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, assign_roles
+from dscheck.histories.formats.columns.status.meanings import (
+    BINARY,
+    ERROR_TEXT,
+    PLAINLY_MISSING,
+    ZEROS,
+    Status,
+    are_codes,
+    classify_code,
+    find_error_texts,
+    find_errors_among_results,
+    is_code_header,
+    is_timeout_error,
+    lookup_declared,
+    lookup_status,
+    normalise_word,
+    split_words,
+)
+from dscheck.histories.formats.columns.status.resolution import Evidence, SuspectedStatus
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.not_found import is_not_found_error
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.vocabulary import current_vocabulary
+
+_POSITIVE: Final = split_words(
+    "ok okay success successful succeeded ack acked acknowledged committed applied done complete completed "
+    "accepted confirmed passed worked swapped matched written stored acquired affected"
+)
+"""Words in the header of a column in which true means success."""
+_NEGATIVE: Final = split_words(
+    "fail failed failure error errors err errno errored exception fault timeout timedout timed aborted "
+    "rejected rolled rollback cancelled canceled"
+)
+_PRESENT: Final = {"found", "exists", "present"}
+_NEUTRAL: Final = {"outcome", "status", "rc", "sqlstate", "retcode", "exitcode", "returncode", "verdict"}
+_SUBJECTS: Final = {"sql", "txn", "tx", "op", "request", "db"}
+"""On their own, these name what was sent, and not how it ended."""
+_QUALIFIED: Final = split_words(
+    "code state res result response resp reply return exit http grpc rpc sql txn tx op request is was sc db"
+)
+"""Words that suggest an outcome only if the header has no others: `exit_code`, but not `zip_code`."""
+_QUANTITIES: Final = MEASURE_WORDS | split_words(
+    "latency duration elapsed rtt ttl ms us ns seconds port zip price amount"
+)
+_HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}
+_MESSAGES: Final = {"message", "msg", "errmsg", "reason", "detail", "details", "description", "cause"}
+_TIMEOUTS: Final = {"timeout", "timedout", "timed"}
+_MAX_UNKNOWN_WORDS: Final = 8
+
+
+def with_outcome_column(table: Table) -> Table:
+    """If no column is the outcome, give that role to one whose header and values both suggest it."""
+    if table.has("outcome") or table.has("event") or "outcome" in table.named:
+        return table
+    assigned = set(table.roles.columns.values())
+    columns = [column for index, column in enumerate(table.all_fields) if index not in assigned]
+    words = current_vocabulary().outcomes.keys()
+    declared = [one.header for one in columns if words and not _is_measure(one) and words & one.vocabulary]
+    if len(declared) > 1:
+        problem = f"{declared[0]!r} and {declared[1]!r} may both be the outcome"
+        raise HistoryError(problem, fix=f"choose one: {{columns=outcome={declared[0]}}}")
+    headers = declared or [column.header for column in columns if _is_outcome(table, column)]
+    if not headers:
+        return table
+    mapping = {**table.roles.explicit, "outcome": headers[0]}
+    return replace(table, roles=assign_roles(table.roles.headers, mapping))
+
+
+def _is_outcome(table: Table, column: Field) -> bool:
+    names = column.names
+    if not names or names - _POSITIVE - _NEUTRAL - _QUALIFIED - {"errno"} or column.is_varied:
+        return False
+    words = column.vocabulary
+    meanings = set(map(lookup_status, words))
+    if (words - BINARY.keys() or names & _POSITIVE) and all(meanings) and Status.OK in meanings:
+        return True
+    return ("00000" in words or (is_code_header(names) and "0" in words)) and _has_codes(table, column)
+
+
+def _is_measure(column: Field) -> bool:
+    """Return whether the header names a quantity, in which 404 is no status: `bytes`, not `retry_status`."""
+    names = column.names
+    return bool(names & _QUANTITIES) and not names & {*_NEUTRAL, "result", "ok", "success", "error", "failed"}
+
+
+def _has_outcome_header(column: Field) -> bool:
+    names = column.names
+    return bool(names & (_POSITIVE | _NEGATIVE | _NEUTRAL) or (names - _SUBJECTS and names <= _QUALIFIED))
+
+
+def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
+    """Return each row's status from its outcome and error columns, and the guessed meaning of each word.
+
+    Raises HistoryError if words are unknown or ambiguous.
+    """
+    statuses = Column.repeat(None, len(table.lines))
+    guesses, declared = [], current_vocabulary().outcomes
+    if column := table.fields.get("outcome"):
+        meanings = _parse_outcome_column(table, column)
+        statuses = column.words.recode(meanings.get)
+        obvious = ("ok", "fail", "info", *(("unknown", "absent") if table.is_exact else ()), *declared)
+        guessed = {word: status for word, status in meanings.items() if status and word not in obvious}
+        guesses = [Guess(f"{column.header} {word}", status.value) for word, status in guessed.items()]
+    for column in table.error_fields:
+        errors = column.cells.recode(lambda cell: None if lookup_declared(cell) else parse_error(cell))
+        statuses = combine(_merge_error, statuses, errors)
+    statuses = combine(lambda status, given: given or status, statuses, _find_declared(table))
+    return statuses, [*guesses, *(Guess(*pair, "--outcomes") for pair in declared.items())]
+
+
+def mark_unstated(table: Table, statuses: Column, returned: Mask) -> Column:
+    """Doubt the calls that returned with neither a status nor a result, if others like them say ok."""
+    names = table.calls.names.codes
+    is_ok = statuses.map(lambda status: status is Status.OK, np.bool_)
+    rows = statuses.map(lambda status: status is None, np.bool_) & returned
+    if not rows.any() or not is_ok.any():
+        return statuses
+    rows &= np.isin(names, names[is_ok]) & ~_mark_successful_reads(table)
+    return combine(lambda status, is_unstated: Status.UNSTATED if is_unstated else status, statuses, rows)
+
+
+def _parse_outcome_column(table: Table, column: Field) -> dict[str, Status | None]:
+    others = column.with_cells(column.words.recode(lambda word: "" if lookup_declared(word) else word))
+    read = _make_status_parser(table, others, is_named="outcome" in table.named)
+    meanings, questions = {}, []
+    for word, row in zip(column.words.distinct, column.words.first_rows.tolist(), strict=True):
+        try:
+            meanings[word] = lookup_declared(word) or (read(word) if word else None)
+        except ValueError as error:
+            questions.append(HistoryError(f"{column.header}: {error}", line=column.line(row)))
+            if len(questions) == _MAX_UNKNOWN_WORDS:
+                break
+    if questions:
+        raise OpenQuestions(questions)
+    return meanings
+
+
+def _find_declared(table: Table) -> Column:
+    """Return the status other than ok that the option `outcomes` gives each row; errors take precedence."""
+    declared = Column.repeat(None, len(table.lines))
+    columns = [*(table.fields[role] for role in ("event", "outcome") if table.has(role)), *table.error_fields]
+    for column in columns if current_vocabulary().outcomes else ():
+        given = column.cells.recode(lookup_declared)
+        declared = combine(lambda old, new: old if new in (None, Status.OK) else new, declared, given)
+    return declared
+
+
+def _merge_error(outcome: Status | None, error: Status | None) -> Status | None:
+    """Merge an outcome and an error. The error overrides a success, and refines a vague status."""
+    if error is None or outcome in (Status.FAILED, Status.NOT_FOUND):
+        return outcome
+    return outcome if outcome is Status.REJECTED and error is Status.UNKNOWN else error
+
+
+def _make_status_parser(table: Table, column: Field, *, is_named: bool) -> Callable[[str], Status | None]:
+    """Return the function that reads a word of this outcome column; it raises ValueError for unknown ones.
+
+    Args:
+        is_named: whether the user chose the column; then it may have codes or error messages too.
+    """
+    if _has_codes(table, column, is_named=is_named):
+        return partial(classify_code, column.names)
+    if _is_inverted(table, column):
+        true = Status.UNKNOWN if column.names & _TIMEOUTS else Status.NEGATIVE
+        return lambda word: true if BINARY[word] else Status.OK
+    return _parse_status_or_error if is_named else parse_status
+
+
+def _parse_status_or_error(word: str) -> Status | None:
+    if not lookup_status(word) and (ERROR_TEXT.search(word) or is_not_found_error(word)):
+        return parse_error(word)
+    return parse_status(word)
+
+
+def _has_codes(table: Table, column: Field, *, is_named: bool = False) -> bool:
+    """Return whether zero means success and other numbers mean errors, by the header or the reads."""
+    words, names = column.vocabulary, column.names
+    if not words or not are_codes(words) or names & _POSITIVE:
+        return False
+    is_http = words - BINARY.keys() and words - BINARY.keys() <= _HTTP_CODES
+    if not is_code_header(names) and "00000" not in words and (is_http or words <= BINARY.keys()):
+        return False
+    if successes := _collect_success_words(table, column):
+        return bool(successes & ZEROS)
+    if words & ZEROS:
+        return is_code_header(names) or is_named or "00000" in words
+    return is_code_header(names) and not is_http
+
+
+def _is_inverted(table: Table, column: Field) -> bool:
+    """Return whether 0 or false means success, as in exit codes. Raises HistoryError if that is ambiguous."""
+    words, names = column.vocabulary, column.names
+    if not words or not words <= BINARY.keys() or names & _POSITIVE:
+        return False
+    if names & _NEGATIVE:
+        return True
+    if not words & {"0", "1"}:
+        return False
+    successes = _collect_success_words(table, column)
+    if len(successes) == 1:
+        return successes == {"0"}
+    if words == {"1"}:
+        return False
+    problem = f"in the column {column.header!r}, either 0 or 1 may mean success"
+    raise HistoryError(problem, fix="use {outcomes=1=ok,0=fail} or {outcomes=0=ok,1=fail}")
+
+
+def _mark_successful_reads(table: Table) -> Mask:
+    """Return a mask of the rows of reads that returned a value. A return need not repeat the function."""
+    results = table.fields.get("result") or table.fields.get("value")
+    if results is None or not table.has("function"):
+        return np.zeros(len(table.lines), np.bool_)
+    return results.filled & (table.calls.mark(returns_value) | ~table.calls.mark_named())
+
+
+def _collect_success_words(table: Table, column: Field) -> set[str]:
+    return set(column.words.take(_mark_successful_reads(table)).distinct) - {""}
+
+
+def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> Column:
+    """Return the `Evidence` of each row, given its status."""
+    unused = [column for column in unused if not _is_measure(column)]
+    suspected = Column.repeat(None, len(statuses))
+    by_column = (_iter_suspected(table, column) for column in unused if "outcome" not in table.named)
+    for suggested in chain(*by_column, _iter_errors_in_results(table, statuses)):
+        suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
+    rows = statuses.map(lambda status: status not in (None, Status.OK), np.bool_)
+    rows = (rows | suspected.map(bool, np.bool_)) & ~_find_declared(table).map(bool, np.bool_)
+    timed_out, found_nothing = np.zeros((2, len(rows)), np.bool_)
+    for selected, reasons in _iter_explanations(table, rows, unused):
+        timed_out[selected] |= reasons == Status.UNKNOWN
+        found_nothing[selected] |= reasons == Status.PERHAPS_NOT_FOUND
+    return combine(Evidence, statuses, suspected, timed_out, found_nothing)
+
+
+def _iter_suspected(table: Table, column: Field) -> Iterator[Column]:
+    """Yield the `SuspectedStatus` or None of each row, if an unused column may mark some as unsuccessful."""
+    if column.names & _PRESENT:  # a result beside "not found" is a placeholder, like Go's zero values
+        is_false = column.words.map(lambda word: BINARY.get(word) is False, np.bool_)
+        status = SuspectedStatus(column.header, Status.PERHAPS_NOT_FOUND)
+        yield combine(lambda marked: status if marked else None, is_false & _mark_successful_reads(table))
+    if meanings := dict(_find_unsuccessful_words(table, column)):
+        is_readable = _is_readable(table, column)
+        by_status = {one: SuspectedStatus(column.header, one, is_readable) for one in set(meanings.values())}
+        yield column.words.recode(meanings.get).recode(by_status.get)
+
+
+def _iter_errors_in_results(table: Table, statuses: Column) -> Iterator[Column]:
+    """Suspect the reads without a status whose result looks like an error, and is no value of a write."""
+    results = table.fields.get("result") or table.fields.get("value")
+    if results is None or table.is_exact or "outcome" in table.named:
+        return
+    reads = _mark_successful_reads(table)
+    rows = reads & statuses.map(lambda status: status is None, np.bool_)
+    written: Sequence[Any] = ()
+    if rows.any() and (arguments := table.fields.get("argument") or table.fields.get("value")):
+        written = arguments.cells.take(~reads).distinct if arguments is results else arguments.cells.distinct
+    if errors := find_errors_among_results(results.words.take(rows).distinct if rows.any() else (), written):
+        status = SuspectedStatus(results.header, Status.UNKNOWN, is_readable=False)
+        rows &= results.words.map(set(errors).__contains__, np.bool_)
+        yield combine(lambda marked: status if marked else None, rows)
+
+
+def _is_readable(table: Table, column: Field) -> bool:
+    """Return whether the column would be accepted as the outcome."""
+    try:
+        read = _make_status_parser(table, column, is_named=True)
+        for word in column.vocabulary:
+            read(word)
+    except (HistoryError, ValueError):
+        return False
+    return True
+
+
+def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str, Status]]:
+    """Yield the words of an unused column that may mean something other than success."""
+    if not _has_outcome_header(column) and not _are_statuses(column):
+        yield from (
+            (word, parse_error(word) or Status.UNKNOWN) for word in find_error_texts(column.words.distinct)
+        )
+        return
+    names, words = column.names, column.vocabulary
+    if is_code_header(names) and _has_codes(table, column):
+        codes = {word: classify_code(names, word) for word in words}
+        yield from ((word, meaning) for word, meaning in codes.items() if meaning is not Status.OK)
+        return
+    is_constant = words == {"0"} or len(column.words.distinct) == 1
+    successes = words if is_constant else _collect_success_words(table, column)
+    for word in words:
+        known = None if word in BINARY else lookup_status(word)
+        if word in BINARY and names & (_POSITIVE | _NEGATIVE):
+            is_success = BINARY[word] != bool(names & _NEGATIVE)
+            meaning = Status.OK if is_success else Status.REJECTED
+        elif word in successes and not ERROR_TEXT.search(word):
+            meaning = known or Status.OK
+        else:
+            is_missing = parse_error(word) is Status.PERHAPS_NOT_FOUND
+            meaning = known or (Status.PERHAPS_NOT_FOUND if is_missing else Status.NEGATIVE)
+        if meaning is not Status.OK:
+            yield word, meaning
+
+
+def _are_statuses(column: Field) -> bool:
+    """Return whether all words are statuses, including a success: `info` and `error` may be log levels."""
+    has_success = False
+    for word in column.words.distinct:
+        if word and word not in BINARY:
+            status = lookup_status(word)
+            if status is None or (word.isdigit() and word not in _HTTP_CODES):
+                return False
+            has_success |= status is Status.OK
+    return has_success
+
+
+def _iter_explanations(table: Table, rows: Mask, unused: Sequence[Field]) -> Iterator[tuple[Mask, Any]]:
+    """For each column that may explain why these rows were unsuccessful, yield rows and their reasons."""
+    if not rows.any():
+        return
+    for column in table.error_fields:
+        if not _is_measure(column):
+            yield rows, column.cells.take(rows).map(partial(_explain, column.names, True))
+    for column in unused:
+        yield rows, column.words.take(rows).map(partial(_explain, column.names, _has_outcome_header(column)))
+    if results := table.fields.get("result") or table.fields.get("value"):
+        reads = rows & table.calls.mark(returns_value)
+        yield reads, results.cells.take(reads).map(partial(_explain, set(), False))
+
+
+def _explain(names: set[str], is_outcome: bool, cell: Any) -> Status | None:
+    """Return UNKNOWN if a cell reports a timeout, and PERHAPS_NOT_FOUND if it says that nothing was found."""
+    if not is_error(cell):
+        return None
+    word = normalise_word(cell)
+    if names & _TIMEOUTS:
+        return Status.UNKNOWN if BINARY.get(word) else None
+    if is_code_header(names) and are_codes({word}):
+        status = classify_code(names, word)
+        if status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
+            return Status.PERHAPS_NOT_FOUND
+        return status if status is Status.UNKNOWN else None
+    is_about_outcome = is_outcome or names & _MESSAGES
+    if is_not_found_error(word) and (is_about_outcome or PLAINLY_MISSING.search(word)):
+        return Status.PERHAPS_NOT_FOUND
+    return Status.UNKNOWN if is_timeout_error(word) and (is_about_outcome or not word.isdigit()) else None

@@ -1,0 +1,179 @@
+"""Resolve the status of each row into an outcome, under one of several readings of ambiguous statuses.
+
+The cautious reading makes every ambiguous operation indeterminate, so a violation under it is a violation
+under all readings. The verdict "holds" requires the other readings to pass too: see `History.other_readings`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.account import Omission
+from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import count_omission
+from dscheck.histories.formats.columns.status.meanings import Status
+from dscheck.histories.history import FAIL, INFO, OK
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
+
+_CERTAIN: Final = {Status.OK: OK, Status.FAILED: FAIL, Status.UNKNOWN: INFO}
+_SPECIFIC: Final = {Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND, Status.REJECTED, Status.FAILED}
+_UNSUCCESSFUL: Final = {Status.FAILED, Status.UNKNOWN, Status.REJECTED, Status.UNSENT, Status.NEGATIVE}
+
+
+class Reading(Enum):
+    """An interpretation of the ambiguous operations."""
+
+    CAUTIOUS = auto()
+    """They are indeterminate."""
+    LITERAL = auto()
+    """A rejected write had no effect, and a read without a result found nothing."""
+    UNRELATED = auto()
+    """Like LITERAL, but unused columns that look like outcomes are ignored."""
+
+
+class RowOutcome(NamedTuple):
+    """The outcome of a row, or None if the row has no status."""
+
+    outcome: int | None
+    result: tuple[Any] | None = None
+    """The result that the status implies, in place of the cell's."""
+    is_unread: bool = False
+    """Whether the row lacks the result without which it proves nothing."""
+
+
+class SuspectedStatus(NamedTuple):
+    """An unused column that may be the outcome, and the status that it would give to a row."""
+
+    header: str
+    status: Status
+    is_readable: bool = True
+    """Whether `--columns` can make it the outcome."""
+
+    @property
+    def remedy(self) -> str:
+        """Advice on how to declare the column's role."""
+        option = format_option("columns", f"outcome={self.header}")
+        use = f"use {option}" if self.is_readable else "read it in a mapping"
+        return f"{use}, or {format_option('columns', 'outcome=')} if it is about something else"
+
+
+class Evidence(NamedTuple):
+    """What a row says about its outcome."""
+
+    status: Status | None
+    suspected: SuspectedStatus | None = None
+    timed_out: bool = False
+    """Whether another cell of an unsuccessful row reports a timeout."""
+    found_nothing: bool = False
+    """Whether another cell says that nothing was found."""
+
+
+class Case(NamedTuple):
+    """All that the outcome of a row depends on."""
+
+    name: str
+    function: Function | None
+    """None if no built-in data type has the name."""
+    evidence: Evidence
+    has_result: bool
+
+
+@dataclass(slots=True)
+class OutcomeResolver:
+    """Classifies outcomes under one reading, and counts the ambiguous ones."""
+
+    reading: Reading = Reading.CAUTIOUS
+    result_column: str = ""
+    """The header of an unused column that may have the missing results."""
+    _ambiguous: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """The number of ambiguous operations for each (reason, remedy)."""
+
+    def resolve(self, case: Case, count: int) -> RowOutcome:
+        """Return the outcome of `count` rows that are alike."""
+        resolved, function = self._resolve_status(case, count), case.function
+        lacks_result = not case.has_result and resolved.result is None and resolved.outcome in (None, OK)
+        if lacks_result and function and function.needs_result:
+            remedy = "write null if nothing was found"
+            if self.result_column:
+                option = format_option("columns", f"result={self.result_column}")
+                remedy = f"if column {self.result_column} has it, use {option}"
+            elif not function.value_is_result:
+                remedy = f"if a column has it, use {format_option('columns', 'result=...')}"
+            if self._is_unknown(f"{case.name} without a result", remedy, count):
+                return RowOutcome(resolved.outcome, is_unread=True)
+        return resolved
+
+    def is_failed_step_unknown(self) -> bool:
+        """Count a committed transaction with an unsuccessful write, and return whether it is unknown."""
+        reason = "committed after an unsuccessful write"
+        return self._is_unknown(reason, "remove the write if it had no effect", 1)
+
+    def iter_omissions(self) -> Iterator[Omission]:
+        """Yield the operations that were counted as unknown because they are ambiguous."""
+        for (reason, remedy), count in self._ambiguous.items():
+            yield count_omission(
+                count, "outcome", f"{reason}: counted as unknown", remedy=remedy, may_hide=True
+            )
+
+    def _resolve_status(self, case: Case, count: int) -> RowOutcome:
+        status, other, timed_out, found_nothing = case.evidence
+        if other and (
+            status in (None, Status.OK, Status.UNSTATED)
+            or (status is Status.UNKNOWN and other.status in _SPECIFIC)
+        ):
+            if self._is_unknown(f"column {other.header} may be the outcome", other.remedy, count):
+                return RowOutcome(INFO)
+            status = other.status if self.reading is Reading.LITERAL else status
+        elif status in _UNSUCCESSFUL and found_nothing:
+            status = Status.PERHAPS_NOT_FOUND if _get_empty_result(case.function) else status
+        elif status in _UNSUCCESSFUL and timed_out:
+            status = Status.UNKNOWN
+        if status is None or status in _CERTAIN:
+            return RowOutcome(status and _CERTAIN[status])
+        return self._resolve_ambiguous(status, case, count)
+
+    def _resolve_ambiguous(self, status: Status, case: Case, count: int) -> RowOutcome:
+        name, function = case.name, case.function
+        is_read = function is not None and function.effect is Effect.READ
+        remedy = (
+            "write ok, fail or info as the outcome, and null for a read that found nothing, "
+            f"or use {format_option('outcomes', 'STATUS=ok|fail|unknown|absent')}"
+        )
+        if status is Status.UNSTATED:
+            reason = f"{name} has no status, but other rows say ok"
+            return RowOutcome(
+                INFO if self._is_unknown(reason, "write ok, fail or info in each row", count) else OK
+            )
+        if status is Status.ACCEPTED:
+            if function and function.needs_result:
+                return RowOutcome(OK)
+            return RowOutcome(INFO if self._is_unknown(f"{name} was only accepted", remedy, count) else OK)
+        if status is Status.NOT_FOUND and function and function.result is ResultKind.BOOLEAN and is_read:
+            return RowOutcome(OK, (False,))
+        if status not in (Status.REJECTED, Status.UNSENT) and (result := _get_empty_result(function)):
+            reason = f"{name} may have found nothing"
+            if status is not Status.NOT_FOUND and self._is_unknown(reason, remedy, count):
+                return RowOutcome(INFO)
+            return RowOutcome(OK, result)
+        if is_read or self._is_unknown(f"{name} may have been rejected", remedy, count):
+            return RowOutcome(INFO)
+        is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW
+        return RowOutcome(OK, (False,)) if is_cas and status is not Status.UNSENT else RowOutcome(FAIL)
+
+    def _is_unknown(self, reason: str, remedy: str, count: int) -> bool:
+        """Count ambiguous operations, and return whether this reading makes them unknown."""
+        self._ambiguous[reason, remedy] += count
+        return self.reading is Reading.CAUTIOUS
+
+
+def _get_empty_result(function: Function | None) -> tuple[Any] | None:
+    """Return the result of a call that finds nothing, or None if the function has no such result."""
+    if function is None:
+        return None
+    if function.effect is Effect.REMOVE and function.result is ResultKind.CHANGED:
+        return (False,)
+    return (None,) if function.may_find_nothing else None

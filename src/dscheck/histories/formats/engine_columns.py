@@ -1,0 +1,161 @@
+"""Build a `History` from the engine's columns, without creating an object per operation."""
+
+from __future__ import annotations
+
+import re
+from array import array
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck._engine import ParseError, Reader
+from dscheck.histories.accounting import count_omission, name_omission, with_account
+from dscheck.histories.capture.watched_calls import CallScanner
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.faults import Note
+from dscheck.histories.history import Event, History, MicroOperations
+from dscheck.histories.not_found import with_not_found_reading
+from dscheck.histories.sources.files import read_chunks
+from dscheck.histories.values import LazyAtoms, Values
+from dscheck.histories.vocabulary import current_vocabulary
+
+Columns = Mapping[str, Any]
+"""The bytes of each column by name, as `dscheck._engine.Reader.finish` returns them."""
+Parse = Callable[..., Columns]
+"""A function with the signature of `parse_file`."""
+
+_OPTION: Final = re.compile(r"\b(order|truncated)=(\w+)")
+"""Matches a reader option in the engine's error messages."""
+
+
+@contextmanager
+def as_history_errors(path: Path) -> Iterator[None]:
+    """Convert the engine's parse errors into `HistoryError`, with the file and line."""
+    try:
+        yield
+    except ParseError as error:
+        line, problem, fix = error.args
+        fix = _OPTION.sub(r"{\1=\2}", fix)
+        raise HistoryError(problem, file=path, line=line or None, fix=fix or None) from None
+
+
+def create_reader(shape: str, **format_options: Any) -> Reader:
+    """Create the engine's reader, with the user's vocabulary."""
+    return Reader(shape, vocabulary=current_vocabulary().export_to_engine(), **format_options)
+
+
+def parse_file(path: Path, shape: str, scanner: CallScanner | None = None, **format_options: Any) -> Columns:
+    """Parse a file with the engine, and also pass it to the scanner.
+
+    The added entry `ends_in_line` is true if the last line has no newline.
+    """
+    reader, chunk = create_reader(shape, **format_options), b""
+    with as_history_errors(path):
+        for chunk in scanner.scan(read_chunks(path)) if scanner else read_chunks(path):
+            reader.feed(chunk)
+        return {**reader.finish(), "ends_in_line": chunk[-1:] != b"\n"}
+
+
+def parse_files(paths: Sequence[Path], folder: Path, shape: str, **format_options: Any) -> Columns:
+    """Parse several files as one history in time order, with packed lines (see `locations`)."""
+    reader = create_reader(shape, order="time", **format_options)
+    with as_history_errors(folder):
+        for path in paths:
+            reader.next_file()
+            for chunk in read_chunks(path):
+                reader.feed(chunk)
+        return reader.finish()
+
+
+def extract_notes(columns: Columns, values: Values) -> list[Note]:
+    """Return the history's records of faults and other system events."""
+    return [Note(*note)._replace(detail=values.value(note[3])) for note in columns["notes"]]
+
+
+def build_history(
+    columns: Columns,
+    *,
+    path: Path,
+    format: str,
+    hints: dict[str, Any] | None = None,
+    events: tuple[Event, ...] = (),
+    values: Values | None = None,
+    ordered_in_time: bool = True,
+) -> History:
+    """Build the history of a parsed file. Raises HistoryError if it has no operations."""
+    if not columns["process"]:
+        raise HistoryError("the history has no operations", file=path)
+    history = History(
+        process=_as_int64(columns["process"]),
+        function=np.frombuffer(columns["function"], np.uint16),
+        outcome=np.frombuffer(columns["outcome"], np.uint8),
+        key=_as_int64(columns["key"]),
+        argument=_as_int64(columns["argument"]),
+        result=_as_int64(columns["result"]),
+        invoked=_as_int64(columns["invoked"]),
+        returned=_as_int64(columns["returned"]),
+        functions=tuple(columns["functions"]),
+        values=values or extract_values(columns),
+        line=_as_int64(columns["line"]),
+        invoke_time=_as_int64(columns["invoke_time"]) if columns["invoke_time"] else None,
+        return_time=_as_int64(columns["return_time"]) if columns["return_time"] else None,
+        ordered_in_time=ordered_in_time and not columns["unordered"],
+        micro=extract_micro(columns),
+        begin_stamp=_as_int64(columns["begin_stamp"]) if columns["begin_stamp"] else None,
+        commit_stamp=_as_int64(columns["commit_stamp"]) if columns["commit_stamp"] else None,
+        final=mark_lines(_as_int64(columns["line"]), _as_int64(columns["final_lines"])),
+        events=events,
+        name=path.name,
+        format=format,
+        hints={**(hints or {}), **({"warnings": columns["doubts"]} if columns["doubts"] else {})},
+    )
+    fields, lines, unparsed = columns.get("skipped", ((), 0, 0))  # absent in a partition
+    history = with_not_found_reading(history, _as_int64(columns["error_rows"]), _as_int64(columns["errors"]))
+    remedy = "use history.edn, or keep only the operation lines and strip their prefix"
+    annotations = (name for name in fields if name != "error" or not history.other_readings)
+    left_out = [
+        name_omission("field", annotations, ignored=True),
+        count_omission(lines - unparsed, "line", "from other loggers", ignored=True),
+        count_omission(unparsed, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
+    ]
+    history.hints.update({"partial": True} if unparsed else {})
+    return with_account(history, left_out=left_out, warn=bool(unparsed))
+
+
+def mark_lines(lines: npt.NDArray[np.int64], marked: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_] | None:
+    """Return which of the lines are marked; None if none is."""
+    mask = np.isin(lines, marked) if len(marked) else None
+    return mask if mask is not None and mask.any() else None
+
+
+def extract_values(columns: Columns) -> Values:
+    kinds, offsets, items = array("B"), array("q", [0]), array("q")
+    kinds.frombytes(columns["compound_kinds"])
+    offsets.frombytes(columns["compound_ends"])
+    items.frombytes(columns["items"])
+    return Values(extract_atoms(columns), kinds, offsets, items)
+
+
+def extract_atoms(columns: Columns) -> LazyAtoms:
+    ends = memoryview(columns["atom_ends"]).cast("q")
+    return LazyAtoms(columns["atom_kinds"], ends, columns["atom_bytes"])
+
+
+def extract_micro(columns: Columns) -> MicroOperations | None:
+    """Return the micro-operations, or None if there are no transactions."""
+    if not columns["micro_ends"]:
+        return None
+    return MicroOperations(
+        offsets=np.concatenate([np.zeros(1, np.int64), _as_int64(columns["micro_ends"])]),
+        kind=np.frombuffer(columns["micro_kind"], np.uint8),
+        key=_as_int64(columns["micro_key"]),
+        value=_as_int64(columns["micro_value"]),
+    )
+
+
+def _as_int64(column: memoryview) -> npt.NDArray[np.int64]:
+    return np.frombuffer(column, np.int64)

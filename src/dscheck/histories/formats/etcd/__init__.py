@@ -1,0 +1,1 @@
+"""The histories of etcd's robustness tests. `reading` describes the format."""

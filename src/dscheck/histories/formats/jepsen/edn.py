@@ -1,0 +1,43 @@
+"""Jepsen's EDN format, also used by Elle and Porcupine's kv tests: a sequence or a vector of maps."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import IO, Final
+
+from dscheck.histories.formats.encoding import format_edn, format_edn_keyword
+from dscheck.histories.formats.engine_columns import Parse, parse_file
+from dscheck.histories.formats.jepsen.reading import read_jepsen, read_jepsen_files
+from dscheck.histories.formats.jepsen.writing import iter_jepsen_operations
+from dscheck.histories.history import History
+
+NAME: Final = "jepsen-edn"
+SUMMARY: Final = "Jepsen, Knossos, Elle and Porcupine's kv: EDN maps with :type, :f, :value, :process"
+CHECKED: Final = True
+
+_COMMENTS: Final = re.compile(rb"\A(?:\s|,|;[^\n]*\n)*+")
+_OPENING: Final = re.compile(rb"[\[(]?(?:\s|,|;[^\n]*\n)*(?:#[\w.:/-]+\s*|\^)?\{\s*:")
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by whether it starts with a map and has a `:type`."""
+    start = _COMMENTS.sub(b"", head)
+    if not _OPENING.match(start):
+        return 0
+    return 95 if re.search(rb":type\s+:(invoke|ok|info|fail)", start) else 20
+
+
+def read(path: Path, parse: Parse = parse_file) -> History:
+    return read_jepsen(path, "edn", parse, format=NAME)
+
+
+def read_many(paths: Sequence[Path]) -> History:
+    return read_jepsen_files(paths, "edn", format=NAME)
+
+
+def write(history: History, file: IO[str]) -> None:
+    """Write one map per line. Raises HistoryError if Jepsen's operations cannot represent the history."""
+    for fields in iter_jepsen_operations(history, format_edn, format_edn_keyword):
+        file.write(f"{{{', '.join(f':{name} {value}' for name, value in fields.items())}}}\n")

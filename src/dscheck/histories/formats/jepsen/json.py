@@ -1,0 +1,46 @@
+"""Jepsen's JSON format, as elle-cli accepts it: a list of operations, or one object per line."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import IO, Final
+
+from dscheck.histories.formats.encoding import format_json, format_plain_json
+from dscheck.histories.formats.engine_columns import Parse, parse_file
+from dscheck.histories.formats.jepsen.reading import read_jepsen, read_jepsen_files
+from dscheck.histories.formats.jepsen.writing import iter_jepsen_operations
+from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
+from dscheck.histories.history import History
+
+NAME: Final = "jepsen-json"
+SUMMARY: Final = "Jepsen in JSON, as elle-cli takes it: objects with type, f, value, process"
+CHECKED: Final = True
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by whether its first object has a `type` and no native fields."""
+    for name in scan_fields(path):
+        if name.operation > 1 or name.text in NATIVE_FIELDS:
+            break
+        if name.text == "type":
+            return 95 if name.in_list else 50
+    return 3 if re.match(rb"\s*(\[\s*)?\{", head) else 0
+
+
+def read(path: Path, parse: Parse = parse_file) -> History:
+    return read_jepsen(path, "json", parse, format=NAME)
+
+
+def read_many(paths: Sequence[Path]) -> History:
+    return read_jepsen_files(paths, "json", format=NAME)
+
+
+def write(history: History, file: IO[str]) -> None:
+    """Write a list with one object per line. Raises HistoryError if the history cannot be represented."""
+    file.write("[")
+    for number, fields in enumerate(iter_jepsen_operations(history, format_plain_json, format_json)):
+        file.write(",\n" if number else "")
+        file.write(f"{{{','.join(f'{format_json(name)}:{value}' for name, value in fields.items())}}}")
+    file.write("]\n")

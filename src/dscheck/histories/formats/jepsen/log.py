@@ -1,0 +1,46 @@
+"""Jepsen's text formats: `history.txt`, `jepsen.log`, and the etcd logs that Porcupine uses as test data.
+
+A line has the process, type, function and value. In a log, these follow the logger name `jepsen.util`
+(see `normalize.loggers` for `jepsen.print`), and lines of other loggers are skipped.
+
+The etcd logs are recognised by a dash after the logger name. Their register is initially nil, and a
+compare-and-set logged as `:fail` observed another value, so its outcome is OK and its result is False.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Final
+
+from dscheck.common.account import Guess
+from dscheck.histories.accounting import guess_initial_value, with_account
+from dscheck.histories.formats.engine_columns import Parse, parse_file
+from dscheck.histories.formats.jepsen.reading import read_jepsen
+from dscheck.histories.history import History
+from dscheck.histories.sources.files import read_head
+
+NAME: Final = "jepsen-log"
+SUMMARY: Final = "Jepsen's history.txt and jepsen.log: 0 :invoke :read nil"
+CHECKED: Final = True
+
+_ETCD_LINE: Final = re.compile(rb"^[^\S\n]*+[^\s{\[(].*jepsen\.util - ", re.MULTILINE)
+"""Does not match such a line when it is quoted inside an operation of another format."""
+_EVENT: Final = re.compile(
+    rb"^([^\s{\[(].*\bjepsen\.(?:util|print):?\s+)?(\d+|:\w+)\s+:(invoke|ok|fail|info)\s+:", re.MULTILINE
+)
+_LOG: Final = re.compile(rb"^[^\s{\[(](?>.*?\b(INFO|WARN)\b).*\bjepsen[. ]", re.MULTILINE)
+"""Matches a log whose first operation comes after the bytes that are examined."""
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by its first operation, or by its logger names."""
+    return 95 if _ETCD_LINE.search(head) or _EVENT.search(head) else 50 if _LOG.search(head) else 0
+
+
+def read(path: Path, parse: Parse = parse_file) -> History:
+    history = read_jepsen(path, "log", parse, format=NAME)
+    if _ETCD_LINE.search(read_head(path)) and set(history.functions) <= {"read", "write", "cas"}:
+        history.hints.update(datatype="cas-register", initial=None)
+        return with_account(history, guesses=[Guess("cas :fail", "false"), *guess_initial_value(history)])
+    return history

@@ -1,0 +1,98 @@
+"""Reading logic that Jepsen's EDN, JSON and log formats share."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from dscheck.common.account import Guess
+from dscheck.histories.accounting import count_omission, guess_initial_value, with_account
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.faults import pair_nemesis_faults
+from dscheck.histories.formats.engine_columns import (
+    Columns,
+    Parse,
+    build_history,
+    extract_notes,
+    extract_values,
+    parse_files,
+)
+from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
+from dscheck.histories.history import ALL, APPEND, OK, READ, SCAN, WRITE, History
+from dscheck.histories.sources.locations import find_common_folder, unpack_errors, unpack_lines
+
+
+def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str) -> History:
+    """Read a Jepsen history. `shape` selects the engine's parser: json, edn or log."""
+    columns = parse(path, shape, jepsen=True)
+    values = extract_values(columns)
+    history = build_history(
+        columns,
+        path=path,
+        format=format,
+        events=pair_nemesis_faults(extract_notes(columns, values)),
+        values=values,
+    )
+    history.hints.update(_infer_hints(history, columns))
+    guesses = [Guess("value", "[key value]")] if columns["paired"] else []
+    guesses += [Guess("lists that are read", "sets")] if columns["is_set"] else []
+    guesses += [Guess(DRAIN, "a dequeue of each element")] if DRAIN in history.functions else []
+    notes = count_omission(len(columns["notes"]), "event", "from the nemesis", ignored=True)
+    history = with_account(
+        history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes], warn=False
+    )
+    return expand_drains(_normalise_full_scans(history))
+
+
+def read_jepsen_files(paths: Sequence[Path], shape: str, *, format: str) -> History:
+    """Read several files as one history, ordered by time.
+
+    They are parsed together, because conventions such as `[key value]` may not show in every file.
+    """
+    with unpack_errors(paths):
+        try:
+            history = read_jepsen(
+                find_common_folder(paths), shape, partial(parse_files, paths), format=format
+            )
+        except HistoryError as error:
+            if "it has no times" in error.problem:
+                error.problem = "the files have no times, so the order of their events is unknown"
+                error.fix = "record a time in each event, or concatenate consecutive parts of one history"
+            elif "backwards in process" in error.problem:
+                error.fix = "list the parts of one history in order, and check separate runs one at a time"
+            raise
+    return unpack_lines(with_account(history, guesses=[Guess("clock", "the same in all files")]), paths)
+
+
+def _normalise_full_scans(history: History) -> History:
+    """Replace Jepsen's match-all predicate `:true` with `ALL`."""
+    micro, code = history.micro, history.values.code
+    if micro is None or not (scans := micro.kind == SCAN).any():
+        return history
+    is_full_scan = scans & np.isin(micro.key, [code("true"), code(True)])
+    return replace(history, micro=replace(micro, key=np.where(is_full_scan, code(ALL), micro.key)))
+
+
+def _infer_hints(history: History, columns: Columns) -> dict[str, Any]:
+    """Infer the data type and initial value, if the workload leaves no doubt."""
+    if columns["is_set"]:
+        return {"datatype": "set"}
+    if history.micro is not None and set(history.functions) == {"txn"}:
+        kinds = set(history.micro.kind.tolist())
+        if APPEND in kinds and kinds <= {READ, APPEND}:
+            return {"datatype": "list-append"}
+        if kinds <= {READ, WRITE}:
+            return {"datatype": "multi-register" if columns["long_names"] else "rw-register"}
+    if history.has_keys and "get" in history.functions and set(history.functions) <= {"get", "put", "append"}:
+        gets = history.function == history.functions.index("get")
+        results = history.result[gets & (history.outcome == OK)]
+        if len(results) and all(
+            isinstance(history.values.value(int(code)), str) for code in set(results.tolist())
+        ):
+            return {"datatype": "kv", "initial": ""}
+    return {}

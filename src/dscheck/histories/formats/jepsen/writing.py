@@ -1,0 +1,141 @@
+"""Convert a history into Jepsen operations, for the EDN and JSON writers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import numpy as np
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.faults import get_stop_action
+from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
+from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
+from dscheck.histories.not_found import ERROR, find_not_found_rows
+from dscheck.histories.values import NIL
+from dscheck.histories.vocabulary import FUNCTION_TABLE
+
+Fields = dict[str, str]
+Encode = Callable[[Any], str]
+
+
+def iter_jepsen_operations(history: History, encode: Encode, keyword: Encode) -> Iterator[Fields]:
+    """Yield each event as a Jepsen operation: its encoded type, f, value, process, time and index.
+
+    `keyword` encodes types, function names and kinds. Raises HistoryError if the history cannot be
+    represented.
+    """
+    _check_representable(history)
+    index, not_found = 0, find_not_found_rows(history)
+    for phase, row, time in iter_log_entries(history):
+        if phase in (BEGIN, END):
+            entries = _encode_fault(history.events[row], phase, encode, keyword)
+        else:
+            entries = [_encode_operation(history, row, phase, encode, keyword)]
+            if phase != INVOKE and row in not_found:
+                entries[0]["error"] = keyword(ERROR)
+        for fields in entries:
+            if time is not None:
+                fields["time"] = str(time)
+            yield fields | {"index": str(index)}
+            index += 1
+
+
+def _encode_operation(history: History, row: int, phase: str, encode: Encode, keyword: Encode) -> Fields:
+    value = history.values.value
+    key = {} if history.key[row] == NIL else {"key": encode(value(int(history.key[row])))}
+    return {
+        "type": keyword(phase),
+        "f": keyword(history.functions[history.function[row]]),
+        **key,
+        "value": _encode_value(history, row, phase, encode, keyword),
+        "process": encode(value(int(history.process[row]))),
+    }
+
+
+def _encode_value(history: History, row: int, phase: str, encode: Encode, keyword: Encode) -> str:
+    """Encode the argument or, for an ok, the result. An update without a result repeats its argument."""
+    if history.micro is not None and history.micro.offsets[row] < history.micro.offsets[row + 1]:
+        return _encode_micro(history, row, phase, encode, keyword)
+    argument = history.values.value(int(history.argument[row]))
+    if phase == "ok":
+        result = history.values.value(int(history.result[row]))
+        is_echoing = history.functions[history.function[row]] in FUNCTION_TABLE.echoing
+        repeats = result is None and is_echoing and not isinstance(argument, bool)
+        return encode(argument if repeats else result)
+    return encode(argument)
+
+
+def _encode_micro(history: History, row: int, phase: str, encode: Encode, keyword: Encode) -> str:
+    """Encode a transaction's steps.
+
+    The invocation of a successful transaction has nil for the values read.
+    """
+    micro, value = history.micro, history.values.value
+    assert micro is not None
+    parts = []
+    for step in range(micro.offsets[row], micro.offsets[row + 1]):
+        kind = int(micro.kind[step])
+        is_known = phase != INVOKE or history.outcome[row] != OK or kind not in (READ, SCAN)
+        step_value = value(int(micro.value[step])) if is_known else None
+        items = (keyword(MICRO_KINDS[kind]), encode(value(int(micro.key[step]))), encode(step_value))
+        parts.append(f"[{items[0]}{_get_separator(keyword)}{items[1]}{_get_separator(keyword)}{items[2]}]")
+    return f"[{_get_separator(keyword).join(parts)}]"
+
+
+def _get_separator(keyword: Encode) -> str:
+    """Return the item separator: a space in EDN, a comma in JSON."""
+    return " " if keyword("r") == ":r" else ","
+
+
+def _encode_fault(event: Event, phase: str, encode: Encode, keyword: Encode) -> list[Fields]:
+    """Encode one end of a fault as nemesis operations.
+
+    A fault with a stop action becomes two instantaneous actions, each logged twice. Any other fault is a
+    single
+    action that lasts as long as the fault.
+    """
+    stop = get_stop_action(event.name)
+    name = event.name if phase == BEGIN or stop is None else stop
+    fields = {"type": keyword("info"), "f": keyword(name), "value": encode(event.detail or None)}
+    fields |= {"process": keyword("nemesis")}
+    return [fields] if stop is None else [fields, dict(fields)]
+
+
+def _check_representable(history: History) -> None:
+    """Raise HistoryError if Jepsen's operations cannot represent the history."""
+    problem = ""
+    if not history.ordered_in_time:
+        problem = "the operations have no real-time order, which Jepsen's formats require"
+    if history.begin_stamp is not None:
+        problem = "the transactions have database timestamps, which Jepsen's formats lack"
+    order = np.argsort(history.process, kind="stable")
+    before, after = order[:-1], order[1:]
+    same = (history.process[before] == history.process[after]) & (history.outcome[before] != INFO)
+    if (same & (history.returned[before] > history.invoked[after])).any():
+        problem = "a process invokes an operation in the same nanosecond in which its previous one returned"
+    if (history.argument[history.calls(*FUNCTION_TABLE.jepsen_reads)] != NIL).any():
+        problem = f"Jepsen's formats allow no argument for {', '.join(FUNCTION_TABLE.jepsen_reads)}"
+    is_echoing = history.calls(*FUNCTION_TABLE.echoing)
+    echo = (
+        is_echoing & (history.result == history.argument) & (history.result != NIL) & (history.outcome == OK)
+    )
+    if any(not isinstance(history.values.value(int(code)), bool) for code in np.unique(history.result[echo])):
+        problem = "a result equals its argument, which Jepsen's formats would read as no result"
+    if _has_lists_like_sets(history):
+        problem = "a key with an add is read as a list, which Jepsen's formats would read as a set"
+    predicates = set() if (micro := history.micro) is None else set(micro.key[micro.kind == SCAN].tolist())
+    if predicates and predicates & {history.values.find(True), history.values.find("true")}:
+        problem = "a predicate is named true, which in Jepsen's formats matches every key"
+    if problem:
+        raise HistoryError(problem, file=history.name, fix="write it as jsonl")
+
+
+def _has_lists_like_sets(history: History) -> bool:
+    """Return whether a transaction reads a list that the engine's Jepsen reader would convert to a set."""
+    if (micro := history.micro) is None:
+        return False
+    reads = (micro.kind == READ) & np.isin(micro.key, micro.key[micro.kind == ADD])
+    codes, values = np.unique(micro.value[reads]).tolist(), history.values
+    lists = (values.item_codes(code) for code in codes if isinstance(values.value(code), tuple))
+    return any(len(set(items)) == len(items) for items in lists)

@@ -1,0 +1,201 @@
+"""The native format: one JSON object per line. See docs/reference/history-format.md."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.account import Guess
+from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.faults import pair_marked_faults
+from dscheck.histories.formats.encoding import format_json, from_json
+from dscheck.histories.formats.engine_columns import (
+    Columns,
+    Parse,
+    build_history,
+    extract_notes,
+    extract_values,
+    parse_file,
+)
+from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
+from dscheck.histories.formats.native.header import (
+    list_header_warnings,
+    parse_stored_account,
+    parse_stored_readings,
+    parse_stored_suspects,
+    read_header,
+)
+from dscheck.histories.formats.native.merging import merge_histories
+from dscheck.histories.formats.native.writing import HINTS, write
+from dscheck.histories.history import History
+from dscheck.histories.not_found import combine_with_readings
+from dscheck.histories.stored_readings import restore_suspects, with_stored_readings
+from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
+
+NAME: Final = "jsonl"
+SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"
+CHECKED: Final = True
+
+_JEPSEN_FIELDS: Final = {"index", "op-index", "link"}
+_STARTS_WITH_COMPLETION: Final = re.compile(rb'\s*+[^\n]*"type"\s*:\s*"(ok|fail)"')
+"""A native file never starts with a completion, but a Jepsen history of transactions may have nothing else.
+"""
+_DECISIVE_FIELDS: Final = NATIVE_FIELDS - {"key", "event"}
+"""Fields that identify the format even after the first line, which may be a system event."""
+
+
+def recognises(head: bytes, path: Path) -> int:
+    """Score the file by the field names of its first operations."""
+    seen = set[str]()
+    is_multiline = False
+    for name in scan_fields(path):
+        if name.in_list:
+            return 0
+        if name.text in (NATIVE_FIELDS if name.operation == 1 else _DECISIVE_FIELDS):
+            return 100 if name.text == "dscheck" else 90
+        seen.add(name.text)
+        is_multiline |= name.is_multiline
+    if not seen or is_multiline:
+        return 0
+    looks_like_jepsen = seen & _JEPSEN_FIELDS or "process" not in seen or _STARTS_WITH_COMPLETION.match(head)
+    return (40 if looks_like_jepsen else 60) if "type" in seen else 5
+
+
+def read(
+    path: Path, parse: Parse = parse_file, *, order: str | None = None, truncated: bool | None = None
+) -> History:
+    """Read a file.
+
+    Args:
+        order: "line" orders events by line and ignores their times; "time" orders them by time. By default
+            they are ordered by line, and times that contradict that order are an error.
+        truncated: ignore an incomplete last line, as a killed recorder leaves it. By default that line is an
+            error, unless the header marks the file as truncated.
+
+    Raises:
+        HistoryError: the file is malformed.
+    """
+    fields = read_header(path)
+    order = order or fields.get("order") or "checked"
+    if order not in ("checked", "line", "time"):
+        raise HistoryError(f"unknown order {order!r}", file=path, fix="use line or time")
+    ends_early = fields.get("incomplete", False)
+    truncated = ends_early or bool(fields.get("truncated")) if truncated is None else truncated
+    scanner = CallScanner() if FIELD in fields else None
+    columns = _parse_columns(
+        path,
+        partial(parse, scanner=scanner),
+        order,
+        strict=True,
+        exact=bool(fields.get("exact")),
+        truncated=truncated,
+    )
+    if scanner:
+        unused, *counts = columns["skipped"]
+        columns = {**columns, "skipped": ([name for name in unused if name != FIELD], *counts)}
+    values = extract_values(columns)
+    hints: dict[str, Any] = {name: from_json(fields[name]) for name in HINTS if name in fields}
+    hints |= from_json(fields.get("hints", {}))
+    hints.pop("account", None)
+    suspects = parse_stored_suspects(hints.pop("suspects", ()), path)
+    readings = parse_stored_readings(hints.pop("readings", None), path)
+    if columns["is_set"]:
+        hints.setdefault("datatype", "set")
+    warnings = list_header_warnings(fields)
+    if ends_early:
+        warnings.append("the recorder stopped after a write error, so the rest of the run is not checked")
+    history = build_history(
+        columns,
+        path=path,
+        format=NAME,
+        hints=hints,
+        events=pair_marked_faults(extract_notes(columns, values)),
+        values=values,
+        ordered_in_time=fields.get("ordered_in_time", True),
+    )
+    history = replace(history, account=parse_stored_account(fields, path) + history.account)
+    history = replace(with_stored_readings(history, readings), suspects=restore_suspects(suspects, history))
+    history = with_watched(history, scanner.select(history.line) if scanner else {})
+    is_cut = truncated and not ends_early and columns["ends_in_line"]
+    cut = count_omission(int(is_cut), "line", "the last one is incomplete: the recorder was killed")
+    history = with_account(history, left_out=[cut])
+    _check_processes(history, columns)
+    if "clock" not in fields and (unit := _guess_time_unit(history)):
+        history.hints["looks_like"] = unit
+    if warnings:
+        history.hints["warnings"] = [*warnings, *history.hints.get("warnings", ())]
+    return history
+
+
+def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: bool | None = None) -> History:
+    """Merge several files into one history. Their times are comparable if all headers name the same clock.
+
+    Files without headers are assumed to share a clock, unless `order="line"`. Pass `order="time"` to compare
+    the times regardless of the headers.
+    """
+    headers = [read_header(path) for path in paths]
+    clocks = {fields.get("clock") for fields in headers}
+    is_assumed = order is None and not any(headers)
+    one_clock = order == "time" or is_assumed or (len(clocks) == 1 and None not in clocks)
+    parts = [read(path, order=order, truncated=truncated) for path in paths]
+    history = combine_with_readings(partial(merge_histories, one_clock=one_clock, paths=paths), parts)
+    history = with_account(history, guesses=[Guess("clock", "the same in all files", "--order")] * is_assumed)
+    if any(fields.get("truncated") or fields.get("incomplete") for fields in headers):
+        warning = (
+            "a recorder was killed or is still running, so others may have observed unrecorded operations"
+        )
+        history.hints["partial"] = True
+        history.hints["warnings"] = [*history.hints.get("warnings", ()), warning]
+    return history
+
+
+def _parse_columns(path: Path, parse: Parse, order: str, **format_options: bool) -> Columns:
+    """Parse the file. An error suggests another `order` only if that could help."""
+    try:
+        return parse(path, "json-lines", order=order, **format_options)
+    except HistoryError as error:
+        if order == "checked" and "{order=" in (error.fix or ""):
+            _check_process_times(path, **format_options)
+        raise
+
+
+def _check_process_times(path: Path, **format_options: bool) -> None:
+    """Raise HistoryError if times run backwards within one process, which no `order` can fix."""
+    try:
+        parse_file(path, "json-lines", None, order="line", **format_options)
+    except HistoryError as error:
+        if "backwards in process" in error.problem:
+            raise error from None
+
+
+def _guess_time_unit(history: History) -> str | None:
+    """Return the unit in which the times look like Unix timestamps, unless that is nanoseconds."""
+    if history.invoke_time is None:
+        return None
+    first, last = (len(str(time)) for time in (history.invoke_time.min(), history.invoke_time.max()))
+    return {10: "s", 13: "ms", 16: "us"}.get(first) if first == last else None
+
+
+def _check_processes(history: History, columns: Columns) -> None:
+    """Raise HistoryError for a process that is neither a number nor a string."""
+    process = history.process
+    kinds = np.frombuffer(columns["atom_kinds"], np.uint8)
+    is_invalid = (process == NIL) | ((process >= COMPOUND) & (process < ATOM))
+    if (invalid_atoms := np.flatnonzero((kinds == BOOL) | (kinds == BYTES))).size:
+        is_invalid |= np.isin(process, invalid_atoms + ATOM)
+    if is_invalid.any():
+        row = int(is_invalid.argmax())
+        name = format_json(history.values.value(int(process[row])))
+        problem = f"a process must be a number or a string, not {name:.40}"
+        raise HistoryError(problem, file=history.name, line=int(history.line[row]))
+
+
+__all__ = ["CHECKED", "NAME", "SUMMARY", "read", "read_many", "recognises", "write"]

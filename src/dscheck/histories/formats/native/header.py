@@ -1,0 +1,181 @@
+"""Parse and validate the optional header line of the native format."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Any, Final
+
+from dscheck.common.account import Account
+from dscheck.common.stored import HISTORY
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.encoding import parse_fraction
+from dscheck.histories.formats.json_names import scan_fields
+from dscheck.histories.formats.native.writing import VERSION
+from dscheck.histories.history import NODE_FAILURES
+from dscheck.histories.sources.files import read_chunks
+from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredReadings, StoredSuspect
+
+DATATYPES: Final = (
+    *("register", "cas-register", "multi-register", "rw-register", "kv", "key-value", "counter", "bank"),
+    *("list-append", "append-list", "list", "mixed-objects", "set", "sorted-set", "zset", "stack", "deque"),
+    *("queue", "fifo-queue", "unordered-queue", "bag", "total-queue", "priority-queue"),
+    *("mutex", "lock", "fenced-lock", "owned-lock", "reentrant-lock", "log", "payments"),
+    *("rate-limiter", "token-bucket", "unique-ids", "sequence"),
+)
+"""The built-in data types. A history may also have a user-defined one."""
+
+_FIELDS: Final[dict[str, type]] = {
+    "dscheck": int,
+    "datatype": str,
+    "initial": object,
+    "order": str,
+    "exact": bool,
+    "ordered_in_time": bool,
+    "truncated": bool,
+    "incomplete": bool,
+    "clock": str,
+    "hints": dict,
+}
+_HINTS: Final = (
+    *("datatype", "initial", "order", "capacity", "rate"),
+    *("total", "negative_balances", "partial", "notes", "account", "suspects", "readings"),
+    "values_as_arguments",
+    "permits",
+    "whole_final_polls",
+    NODE_FAILURES,
+)
+"""The known keys of `hints`. `order` applies to priority queues, `capacity` and `rate` to rate limiters."""
+_MAX_HEADER_BYTES: Final = 1 << 24
+
+
+def read_header(path: Path) -> dict[str, Any]:
+    """Return the header's fields, or {} if there is no header. Raises HistoryError if it is invalid."""
+    if not _has_header(path):
+        return {}
+    fields = _parse_first_line(path)
+    if type(fields["dscheck"]) is int and fields["dscheck"] > VERSION:
+        raise HistoryError(HISTORY.too_new(fields["dscheck"]), file=path, line=1)
+    if fields["dscheck"] != VERSION or isinstance(fields["dscheck"], bool):
+        problem = f"unknown format version {json.dumps(fields['dscheck'])}"
+        raise HistoryError(problem, file=path, line=1, fix=f"dscheck reads version {VERSION}")
+    for name, value in fields.items():
+        if name not in _FIELDS and not name.startswith("x-"):
+            fix = _suggest(name, _FIELDS) or f"the fields are {', '.join(_FIELDS)}"
+            raise HistoryError(f"unknown header field {name!r}", file=path, line=1, fix=fix)
+        if not isinstance(value, _FIELDS.get(name, object)):
+            raise HistoryError(
+                f"the header field {name} cannot be {json.dumps(value):.40}", file=path, line=1
+            )
+    failures = fields.get("hints", {}).get(NODE_FAILURES, [])
+    if not isinstance(failures, list) or not all(map(_is_node_failure, failures)):
+        problem = f"the hint {NODE_FAILURES} must be a list of [sentence, log]"
+        raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
+    return fields
+
+
+def _is_node_failure(entry: Any) -> bool:
+    return isinstance(entry, list) and list(map(type, entry)) == [str, str]
+
+
+def parse_stored_account(fields: dict[str, Any], path: Path) -> Account:
+    """Return the account among the hints of a header. Raises HistoryError for a malformed one."""
+    try:
+        return Account.from_json(fields.get("hints", {}).get("account", {}))
+    except ValueError as error:
+        raise HistoryError(str(error), file=path, line=1, fix="remove it from the hints") from error
+
+
+def parse_stored_suspects(stored: Any, path: Path) -> list[StoredSuspect]:
+    """Return the suspects in this decoded hint. Raises HistoryError if it is malformed."""
+    suspects = []
+    for entry in stored if isinstance(stored, tuple) else [stored]:
+        match entry:
+            case (str(cause), str(remedy), tuple() | None as keys) | (
+                str(cause),
+                str(remedy),
+                tuple() | None as keys,
+                None,
+            ):
+                suspects.append(StoredSuspect(cause, remedy, keys))
+            case (str(cause), str(remedy), tuple() | None as keys, tuple(changes)) if all(
+                map(_is_change, changes)
+            ):
+                suspects.append(StoredSuspect(cause, remedy, keys, tuple(map(Change._make, changes))))
+            case _:
+                problem = "the hint suspects must be a list of [cause, remedy, keys, changes]"
+                raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
+    return suspects
+
+
+def parse_stored_readings(stored: Any, path: Path) -> StoredReadings | None:
+    """Return the readings in this decoded hint. Raises HistoryError if it is malformed."""
+    match stored:
+        case None:
+            return None
+        case (tuple(doubts), tuple(lists)) if all(
+            isinstance(changes, tuple) and all(map(_is_change, changes)) for changes in lists
+        ):
+            return StoredReadings(doubts, tuple(tuple(map(Change._make, changes)) for changes in lists))
+    problem = "the hint readings must be [doubts, lists of changes]"
+    raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
+
+
+def _is_change(entry: Any) -> bool:
+    match entry:
+        case (field, _, tuple(lines)) if all(isinstance(line, int) for line in lines):
+            return field in ("outcome", *VALUE_FIELDS) or (isinstance(field, int) and 0 <= field < 2**31)
+    return False
+
+
+def list_header_warnings(fields: dict[str, Any]) -> list[str]:
+    """Return warnings about unknown data types and about hints that look misspelt."""
+    hints = fields.get("hints", {})
+    datatypes = [
+        (section, entries["datatype"])
+        for section, entries in (("header", fields), ("hints", hints))
+        if "datatype" in entries
+    ]
+    warnings = [
+        f"ignoring the unknown datatype {json.dumps(name):.40} in the {section}: "
+        + (_suggest(name, DATATYPES) or f"the built-in ones are {', '.join(DATATYPES)}")
+        for section, name in datatypes
+        if name not in DATATYPES
+    ]
+    misspelt = [name for name in hints if name not in _HINTS and _suggest(name, _HINTS)]
+    return warnings + [f"ignoring the unknown hint {name!r}: {_suggest(name, _HINTS)}" for name in misspelt]
+
+
+def _has_header(path: Path) -> bool:
+    """Return whether the first object has the field `dscheck`, preceded only by other header fields."""
+    for name in scan_fields(path):
+        if name.text == "dscheck" or name.operation > 1:
+            return name.operation == 1
+        if name.text not in _FIELDS and not name.text.startswith("x-"):
+            return False
+    return False
+
+
+def _parse_first_line(path: Path) -> dict[str, Any]:
+    start = b""
+    for chunk in read_chunks(path):
+        start = (start + chunk).lstrip()
+        if b"\n" in start:
+            break
+        if len(start) > _MAX_HEADER_BYTES:
+            problem = f"the header is longer than {_MAX_HEADER_BYTES >> 20} MB"
+            raise HistoryError(
+                problem, file=path, line=1, fix="keep only metadata about the whole file in it"
+            )
+    try:
+        fields: dict[str, Any] = json.loads(start.partition(b"\n")[0], parse_float=parse_fraction)
+    except (ValueError, RecursionError) as error:
+        raise HistoryError(f"invalid header: {error}", file=path, line=1) from error
+    return fields
+
+
+def _suggest(name: Any, choices: Iterable[str]) -> str | None:
+    similar = get_close_matches(str(name), list(choices), n=1)
+    return f"did you mean {similar[0]}?" if similar else None

@@ -1,0 +1,141 @@
+"""Merge histories that were recorded concurrently, for example by several processes of one program."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.account import Account
+from dscheck.histories.building import Builder
+from dscheck.histories.capture.watched_calls import iter_watched, with_watched
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
+from dscheck.histories.sources.locations import get_line_offset, unpack_lines
+from dscheck.histories.stored_readings import (
+    export_suspects,
+    restore_suspects,
+)
+
+_SEPARATE_CLOCKS_WARNING: Final = (
+    "the files were recorded with separate clocks, so only the order within each process is known; if their "
+    "times are comparable, read them in time order"
+)
+
+
+def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Sequence[Path]) -> History:
+    """Merge the operations by time. A process name that occurs in several files is prefixed with its file.
+
+    Args:
+        one_clock: whether the times of different files are comparable.
+        paths: the file of each history.
+
+    Raises:
+        HistoryError: a file has no times, or its initial value or data type differs from the first file's.
+    """
+    builder = Builder(name=histories[0].name, format=histories[0].format, ordered_in_time=one_clock)
+    _check_compatible(histories)
+    processes = [_list_processes(history) for history in histories]
+    for number, history in enumerate(histories):
+        others = set().union(*processes[:number], *processes[number + 1 :])
+        file = f"{history.name} ({number + 1})"  # files in different folders may have the same name
+        _add_operations(
+            builder,
+            history,
+            {process: f"{file}/{process}" if process in others else process for process in processes[number]},
+            get_line_offset(number),
+        )
+    merged = _copy_watched(builder.build(), histories)
+    times = _list_event_times(merged)
+    hints = {name: value for history in histories for name, value in history.hints.items()}
+    warnings = [text for history in histories for text in history.hints.get("warnings", ())]
+    if warnings := [*warnings, *([] if one_clock else [_SEPARATE_CLOCKS_WARNING])]:
+        hints["warnings"] = list(dict.fromkeys(warnings))
+    events = (
+        (moved for history in histories for moved in _reposition_faults(history, times)) if one_clock else ()
+    )
+    account = sum((history.account for history in histories), Account())
+    ordered = tuple(sorted(events, key=lambda event: event.begin))
+    merged = replace(merged, events=ordered, hints=hints, account=account)
+    suspects = (
+        suspect
+        for number, history in enumerate(histories)
+        for suspect in export_suspects(history, get_line_offset(number) + history.line.astype(np.int64))
+    )
+    return unpack_lines(replace(merged, suspects=restore_suspects(suspects, merged)), paths)
+
+
+def _copy_watched(merged: History, histories: Sequence[History]) -> History:
+    """Give the merged operations, whose lines are packed, the details of their watched calls."""
+    calls = {
+        get_line_offset(number) + int(history.line[row]): call
+        for number, history in enumerate(histories)
+        for row, call in iter_watched(history)
+    }
+    lines = enumerate(merged.line.tolist() if calls else ())
+    return with_watched(merged, {row: calls[line] for row, line in lines if line in calls})
+
+
+def _check_compatible(histories: Sequence[History]) -> None:
+    first = histories[0]
+    for history in histories:
+        if history.invoke_time is None:
+            problem = "the operations have no times, so they cannot be merged with those of other files"
+            raise HistoryError(problem, file=history.name)
+        for hint in ("datatype", "initial"):
+            if history.hints.get(hint) != first.hints.get(hint):
+                raise HistoryError(
+                    f"the header field {hint} differs from that of {first.name}", file=history.name
+                )
+
+
+def _list_processes(history: History) -> set[Any]:
+    return {history.values.value(int(code)) for code in np.unique(history.process)}
+
+
+def _add_operations(builder: Builder, history: History, names: dict[Any, Any], line_offset: int) -> None:
+    assert history.invoke_time is not None
+    assert history.return_time is not None
+    for row in range(len(history)):
+        operation = history.operation(row)
+        start, end = int(history.invoke_time[row]), int(history.return_time[row])
+        number = builder.invoke(
+            names[operation.process],
+            operation.function,
+            operation.argument,
+            key=operation.key,
+            at=start,
+            line=line_offset + int(history.line[row]),
+            micro=operation.micro,
+            final=history.final is not None and bool(history.final[row]),
+        )
+        outcome = OUTCOMES.index(operation.outcome)
+        time = start if outcome == INFO or end == NEVER else end
+        begins, commits = history.begin_stamp, history.commit_stamp
+        stamps = None if begins is None or commits is None else (int(begins[row]), int(commits[row]))
+        builder.respond(number, operation.result, outcome=outcome, at=time, stamps=stamps)
+
+
+def _list_event_times(history: History) -> npt.NDArray[np.int64]:
+    """Return the time of each position."""
+    assert history.invoke_time is not None
+    assert history.return_time is not None
+    is_completed = history.returned != NEVER
+    return np.sort(np.concatenate([history.invoke_time, history.return_time[is_completed]]))
+
+
+def _reposition_faults(history: History, times: npt.NDArray[np.int64]) -> Iterator[Event]:
+    """Yield the history's faults with positions in the merged history, whose event times are `times`."""
+    own_times = _list_event_times(history)
+    for event in history.events:
+        begin, end = (
+            position
+            if position == NEVER
+            else int(np.searchsorted(times, own_times[min(position, len(own_times) - 1)]))
+            for position in (event.begin, event.end)
+        )
+        yield replace(event, begin=begin, end=end)

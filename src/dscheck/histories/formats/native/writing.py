@@ -1,0 +1,167 @@
+"""Write the native format: one line per operation if times determine the order, else one line per event."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from typing import IO, Any, Final
+
+import numpy as np
+
+from dscheck.common.stored import HISTORY
+from dscheck.histories.building import positions
+from dscheck.histories.capture.watched_calls import FIELD
+from dscheck.histories.formats.encoding import format_json, to_json
+from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
+from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
+from dscheck.histories.not_found import ERROR, RAISED, find_not_found_rows, without_not_found
+from dscheck.histories.stored_readings import Lines, export_readings, export_suspects
+from dscheck.histories.values import NIL
+
+VERSION: Final = HISTORY.version
+HINTS: Final = ("datatype", "initial", "incomplete")
+"""The hints that are top-level header fields, rather than entries of `hints`."""
+_FIRST_LINE: Final = 2
+_TRANSIENT_HINT: Final = "warnings"
+"""Not written, because it describes how the original file was read."""
+
+
+def write(history: History, file: IO[str]) -> None:
+    """Write the history losslessly: reading it back gives the same columns."""
+    file.write(format_json(_build_header(history)) + "\n")
+    lines = _iter_operation_lines(history) if _is_ordered_by_times(history) else _iter_event_lines(history)
+    for line in lines:
+        file.write(json.dumps(line, ensure_ascii=False, allow_nan=False) + "\n")
+
+
+def _build_header(history: History) -> dict[str, Any]:
+    header: dict[str, Any] = {"dscheck": VERSION, "exact": True, "order": "line"}
+    if not history.ordered_in_time:
+        header["ordered_in_time"] = False
+    header |= {name: history.hints[name] for name in HINTS if name in history.hints}
+    others = {name: value for name, value in history.hints.items() if name not in (*HINTS, _TRANSIENT_HINT)}
+    account = without_not_found(history.account)  # those reads keep their error instead
+    if account.doubts or account.allow_vacuous:  # a conversion must not change the verdict
+        others["account"] = replace(account, guesses=()).to_json()
+    if history.suspects:
+        others["suspects"] = export_suspects(history, _number_lines(history))
+    if "account" in others and (readings := export_readings(history, _number_lines(history))):
+        others["readings"] = readings
+    if others:
+        header["hints"] = others
+    if history.watched is not None:
+        header[FIELD] = 1
+    return header
+
+
+def _number_lines(history: History) -> Lines:
+    """Return the line on which each operation will be invoked."""
+    lines = np.arange(len(history), dtype=np.int64)
+    if not _is_ordered_by_times(history):
+        for index, (phase, row, _) in enumerate(iter_log_entries(history)):
+            if phase == INVOKE:
+                lines[row] = index
+    return lines + _FIRST_LINE
+
+
+def _is_ordered_by_times(history: History) -> bool:
+    """Return whether the times alone determine the order of events.
+
+    Faults have no times, so they rule it out.
+    """
+    if history.invoke_time is None or history.return_time is None or history.events:
+        return False
+    invoked, returned = positions(history.invoke_time, history.return_time)
+    return bool(np.array_equal(invoked, history.invoked) and np.array_equal(returned, history.returned))
+
+
+def _iter_operation_lines(history: History) -> Iterable[dict[str, Any]]:
+    assert history.invoke_time is not None
+    assert history.return_time is not None
+    encode, not_found = _make_encoder(history), find_not_found_rows(history)
+    for row in range(len(history)):
+        line = {"process": encode(history.process[row]), "f": history.functions[history.function[row]]}
+        line |= _encode_invocation(history, row, encode)
+        if history.result[row] != NIL:
+            line["result"] = encode(history.result[row])
+        line["call"] = int(history.invoke_time[row])
+        if history.return_time[row] != NEVER:
+            line["return"] = int(history.return_time[row])
+        if history.outcome[row] not in (OK, INFO):
+            line["type"] = OUTCOMES[history.outcome[row]]
+        if row in not_found:
+            line["error"] = ERROR
+        yield line | _encode_stamps(history, row) | _encode_raised(history, row)
+
+
+def _iter_event_lines(history: History) -> Iterable[dict[str, Any]]:
+    encode, not_found = _make_encoder(history), find_not_found_rows(history)
+    for phase, row, time in iter_log_entries(history):
+        if phase in (BEGIN, END):
+            yield _encode_fault(phase, history.events[row])
+            continue
+        line: dict[str, Any] = {"type": phase, "process": encode(history.process[row])}
+        if phase == INVOKE:
+            line["f"] = history.functions[history.function[row]]
+            line |= _encode_invocation(history, row, encode) | _encode_stamps(history, row)
+        elif history.outcome[row] == OK and _encode_micro(history, row, encode) is not None:
+            line["txn"] = _encode_micro(history, row, encode)
+        elif history.result[row] != NIL:
+            line["result"] = encode(history.result[row])
+        elif row in not_found:
+            line["error"] = ERROR
+        if phase != INVOKE:
+            line |= _encode_raised(history, row)
+        if time is not None:
+            line["time"] = time
+        yield line
+
+
+def _encode_fault(phase: str, event: Event) -> dict[str, Any]:
+    line = {"type": phase, "event": event.name}
+    return line | {"detail": event.detail} if event.detail and phase == BEGIN else line
+
+
+def _make_encoder(history: History) -> Callable[[Any], Any]:
+    """Return a function that converts a value code into JSON data."""
+    value = history.values.value
+    return lambda code: to_json(value(int(code)))
+
+
+def _encode_invocation(history: History, row: int, encode: Callable[[Any], Any]) -> dict[str, Any]:
+    line = {"key": encode(history.key[row])} if history.key[row] != NIL else {}
+    if (micro := _encode_micro(history, row, encode)) is not None:
+        line["txn"] = micro
+    elif history.argument[row] != NIL:
+        line["argument"] = encode(history.argument[row])
+    if history.final is not None and history.final[row]:
+        line["final"] = True
+    if history.watched is not None and history.watched[row] and (details := history.watched[row].to_json()):
+        line[FIELD] = details
+    return line
+
+
+def _encode_raised(history: History, row: int) -> dict[str, str]:
+    call = None if history.watched is None else history.watched[row]
+    return {"error": RAISED + call.error} if call and call.error else {}
+
+
+def _encode_micro(history: History, row: int, encode: Callable[[Any], Any]) -> list[Any] | None:
+    """Return the micro-operations of a row, or None if it is not a transaction."""
+    micro = history.micro
+    if micro is None or micro.offsets[row] == micro.offsets[row + 1]:
+        return None
+    steps = range(micro.offsets[row], micro.offsets[row + 1])
+    return [
+        [MICRO_KINDS[micro.kind[step]], encode(micro.key[step]), encode(micro.value[step])] for step in steps
+    ]
+
+
+def _encode_stamps(history: History, row: int) -> dict[str, Any]:
+    columns = {"begin_stamp": history.begin_stamp, "commit_stamp": history.commit_stamp}
+    return {
+        name: int(column[row])
+        for name, column in columns.items()
+        if column is not None and column[row] != NEVER
+    }

@@ -1,0 +1,79 @@
+"""Connect to a user's server: find a node that serves, and explain the errors of any driver."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Final, TypeVar
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import redact
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.systems.urls import list_addresses
+
+REPLICATION_TIMEOUT_SECONDS: Final = 10.0
+"""The time limit for the first write of a run to reach every node."""
+_Connection = TypeVar("_Connection")
+
+
+def connect_to_any(url: str, connect: Callable[[int], _Connection], first: int = 0) -> _Connection:
+    """Try the URL's nodes in turn from `first`, until `connect` does not raise NoEffect.
+
+    Raises NoEffect, with each node's reason, if none is left.
+    """
+    addresses = list_addresses(url)
+    if len(addresses) == 1:
+        return connect(0)
+    reasons = []
+    for node in (*range(first, len(addresses)), *range(first)):
+        try:
+            return connect(node)
+        except NoEffect as error:
+            reason = str(error).strip().partition("\n")[0]
+            reasons.append(f"{addresses[node]}: {reason}")
+    raise NoEffect(f"no node accepts writes ({'; '.join(reasons)})")
+
+
+def foreign_node_error(url: str, node: int) -> DscheckError:
+    """Return the error for a node that does not have the other nodes' data."""
+    return DscheckError(
+        f"{redact(url, [url])}: node {list_addresses(url)[node]} does not share its data with the others: "
+        "name only the nodes of one cluster, and check that they replicate"
+    )
+
+
+_NOISE: Final = re.compile(
+    r'connection failed: |connection to server at "[^"]{0,255}"(?: \([^)]{0,64}\))?, port \d{1,5} failed: '
+    r"|FATAL: {1,2}|\[Errno -?\d{1,5}\] |_ssl\.c:\d{1,6}: | \(_ssl\.c:\d{1,6}\)"
+)
+"""Repetitions of the URL, and places in the source of a library."""
+_ADVICE: Final = {
+    "connection refused": "check the host and the port, and that the server is running",
+    "name or service not known|nodename nor servname|name resolution|resolve host|translate host name": (
+        "check the host name"
+    ),
+    "unreachable|no route to host": "check the host, and the network or firewall on the way to it",
+    "connection timeout|cannot connect: timed out|can't connect to|lost connection|packet sequence": (
+        "check the host and the port, and that no firewall or other program is in the way"
+    ),
+    'password authentication failed|no password supplied|role "[^"]{0,255}" does not exist': (
+        "give the user in the URL, and the password there, in PGPASSWORD or in ~/.pgpass"
+    ),
+    "using password: ": "give the user in the URL, and the password there, in MYSQL_PWD or in ~/.my.cnf",
+    'database "[^"]{0,255}" does not exist': "end the URL with the name of an existing database",
+    "does not support ssl": "check the port, or remove sslmode from the URL",
+    "certificate verify failed|root certificate file|server certificate for": (
+        "use the host name in the certificate, and name its authority with ?sslrootcert=FILE"
+    ),
+    "response to ssl negotiation": "check that the port is PostgreSQL's",
+}
+"""By a pattern of the message in lower case. The first match counts."""
+
+
+def strip_noise(message: str) -> str:
+    return _NOISE.sub("", message)
+
+
+def find_advice(message: str) -> str:
+    """Return the likely fix for an error of connecting or logging in; empty for any other error."""
+    return next((advice for pattern, advice in _ADVICE.items() if re.search(pattern, message.lower())), "")

@@ -1,0 +1,1 @@
+"""SQL databases. `sql` has their base classes."""

@@ -1,0 +1,281 @@
+"""MariaDB and MySQL, which share a protocol and a driver."""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing, suppress
+from functools import cached_property
+from pathlib import Path
+from typing import Any, ClassVar, Final, Self, cast
+from urllib.parse import parse_qsl
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import redact
+from dscheck.recording.processes import (
+    Server,
+    create_owned_folder,
+    find_free_port,
+    run_setup_command,
+)
+from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
+from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
+from dscheck.recording.systems.databases.statements import MARIADB_QUOTED
+from dscheck.recording.systems.programs import Program, require_supported
+from dscheck.recording.systems.urls import find_mariadb_login, parse_url
+
+_ABORT_CODES: Final = frozenset({1213, 1205, 1020})
+"""Deadlock, lock wait timeout, record changed since last read. Nothing is committed."""
+_READ_ONLY_CODES: Final = frozenset({1290, 1836})
+_INVALID: Final = frozenset(
+    {
+        *(1049, 1051, 1052, 1054, 1066, 1072, 1109, 1176, 1193, 1305, 1630),  # unknown or ambiguous names
+        *(1110, 1136, 1222, 1241, 1318, 1364, 1582, 4078),  # wrong columns, operands or arguments
+        *(1093, 1096, 1111, 1221, 1235, 1248),  # constructs that are not allowed there
+        *(1044, 1142, 1143, 1227, 1370),  # missing privileges
+    }
+)
+"""Errors in a statement that PyMySQL does not raise as ProgrammingError."""
+_CONNECT_TIMEOUT_SECONDS: Final = 5
+_PROGRAM: Final = Program("mariadbd", "mariadb-server", "MariaDB", ("usr/sbin", "usr/libexec"))
+_SNAPSHOT: Final = "snapshot-isolation"
+_NO_TLS: Final = "ssl-mode=DISABLED"
+"""A URL parameter. Without it, connections use TLS if the server and the driver offer it."""
+_SOCKET_PARAMETERS: Final = ("unix_socket", "socket", "socketpath")
+"""The URL parameter for a Unix socket, as SQLAlchemy, Prisma and Node's drivers spell it."""
+
+
+class MariaDB(DatabaseServer):
+    """Its repeatable read is weaker than PostgreSQL's, unless `innodb_snapshot_isolation` is on."""
+
+    name = "mariadb"
+    driver = "pymysql"
+    extra = "mariadb"
+    levels: ClassVar = dict.fromkeys(
+        ("repeatable-read", "read-committed", "read-uncommitted", "serializable", _SNAPSHOT),
+        "START TRANSACTION",
+    )
+    consistency_names: ClassVar = {"repeatable-read": "mysql:repeatable-read", _SNAPSHOT: _SNAPSHOT}
+    shares_tables = True
+    quoted = MARIADB_QUOTED
+    server_program = _PROGRAM
+
+    _database: str | None = None
+    """The database that holds the run's tables, once it exists."""
+
+    @cached_property
+    def _tls_options(self) -> dict[str, dict[str, Any]]:
+        """For each URL, the driver's options that repeat the choice of TLS that its first connection made.
+
+        Without them, the driver loads all of the machine's certificates for every connection.
+        """
+        return {}
+
+    @classmethod
+    def identify(cls, url: str) -> type[Self]:
+        """Return MariaDB or MySQL, whichever the server is: either scheme is in use for both."""
+        if not url:
+            return cls
+        probe = cls(Path(), url=url)
+        # another program on that port may never send the greeting
+        with (
+            probe.explain_errors(),
+            closing(probe._open(read_timeout=_CONNECT_TIMEOUT_SECONDS)) as connection,
+        ):
+            version = _query_version(connection)
+        require_supported(version, probe.label)
+        if cls not in (MariaDB, MySQL):  # a user's subclass
+            return cls
+        return cast("type[Self]", MariaDB if version.startswith("MariaDB") else MySQL)
+
+    def start(self) -> None:
+        """Start a private server or, given a URL, create a database on the user's server."""
+        if self.schema_name:
+            self._reserve_schema()
+            self._database = self.schema_name
+        else:
+            self._start_server()
+        if self.level == _SNAPSHOT and _SNAPSHOT not in self.list_levels():
+            raise DscheckError(
+                f"this MariaDB has no innodb_snapshot_isolation, which {_SNAPSHOT} needs: "
+                "use another level, or a newer release"
+            )
+
+    def list_levels(self) -> list[str]:
+        with self.explain_errors(), closing(self._open()) as connection:
+            has_snapshots = connection.cursor().execute("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'")
+        return [level for level in self.levels if has_snapshots or level != _SNAPSHOT]
+
+    def _list_folder_options(self, data: Path) -> list[str]:
+        """Return the options that confine the server to `data`. Its user may be unable to write to TMPDIR."""
+        return ["--no-defaults", f"--datadir={data}", f"--tmpdir={data}"]
+
+    def _init_data_folder(self, server: Path, data: Path) -> list[str]:
+        """Create the system tables, and return the first options of the server."""
+        options = [*self._list_folder_options(data), "--innodb-log-file-size=16M"]
+        options += [] if self.syncs else ["--debug-no-sync"]  # ready after one second instead of five
+        install = _PROGRAM.find_companion("mariadb-install-db", server)
+        # The script splits this path at spaces. The server resolves a relative one in its data folder.
+        arguments = ["--tmpdir=." if option.startswith("--tmpdir=") else option for option in options]
+        run_setup_command(
+            [install, *arguments, "--auth-root-authentication-method=normal", "--skip-test-db"], user="mysql"
+        )
+        return options
+
+    def _start_server(self) -> None:
+        server, data, port = self.find_server(), self.folder / "data", find_free_port()
+        create_owned_folder(data, "mysql")
+        options = [
+            *self._init_data_folder(server, data),
+            "--bind-address=127.0.0.1",
+            f"--port={port}",
+            "--socket=socket",  # relative, because the full path may be too long for a socket
+            "--pid-file=pid",
+            f"--max-connections={MAX_CONNECTIONS}",
+            "--skip-log-bin",
+            # without syncs, commits still survive a crash of the server process
+            f"--innodb-flush-log-at-trx-commit={1 if self.syncs else 2}",
+        ]
+        self.url = f"mysql://root:@127.0.0.1:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
+        self.servers = [Server([server, *options], self.folder / f"{self.name}.log", user="mysql")]
+        self.restart()
+        with self.explain_errors(), closing(self._open()) as connection:
+            connection.cursor().execute("CREATE DATABASE dscheck")
+        self._database = "dscheck"
+
+    def answers(self, node: int = 0) -> bool:
+        with suppress(self.module.Error):
+            # another program may have taken the port
+            url = self._node_urls[node]
+            self._open_node(url, database=self._database, read_timeout=_CONNECT_TIMEOUT_SECONDS).close()
+            return True
+        return False
+
+    def _is_replica(self, cursor: Any) -> bool:
+        """`read_only` alone does not suffice: a replica need not set it."""
+        cursor.execute("SELECT @@GLOBAL.read_only")
+        if cursor.fetchone()[0] not in (0, "OFF"):
+            return True
+        with suppress(self.module.Error):  # the user may lack the privilege
+            cursor.execute("SHOW REPLICA STATUS")
+            columns = [column[0] for column in cursor.description or ()]
+            return any(
+                column.endswith("_SQL_Running") and value == "Yes"
+                for row in cursor.fetchall()
+                for column, value in zip(columns, row, strict=True)
+            )
+        return False
+
+    def _is_read_only_error(self, error: BaseException) -> bool:
+        return bool(error.args) and error.args[0] in _READ_ONLY_CODES
+
+    def _open_node(self, url: str, **options: Any) -> Any:
+        user, password = find_mariadb_login(url)
+        try:
+            connection = self.module.connect(
+                **_find_address(url),
+                user=user,
+                password=password,
+                autocommit=True,
+                connect_timeout=_CONNECT_TIMEOUT_SECONDS,
+                **self._tls_options.get(url, {"ssl_disabled": _NO_TLS in parse_url(url).query}),
+                **options,
+            )
+        except RuntimeError as error:  # without TLS, MySQL's logins need the package cryptography
+            raise DscheckError(f"{self.label}: {error}: `pip install '.[mysql]'`") from None
+        uses_tls = connection.ssl and connection.server_capabilities & self.module.constants.CLIENT.SSL
+        self._tls_options[url] = {"ssl": connection.ctx} if uses_tls else {"ssl_disabled": True}
+        return connection
+
+    def connect(self, **options: Any) -> Any:
+        """Connect; unqualified names resolve in the database of the run, never in that of the URL."""
+        level = "repeatable-read" if self.level == _SNAPSHOT else self.level
+        connection = self._open(database=self._database, **options)
+        try:
+            if self.schema:
+                self.require_schema(connection, "SELECT DATABASE()")
+            cursor = connection.cursor()
+            cursor.execute("SET SESSION sql_mode = CONCAT(@@SESSION.sql_mode, ',PIPES_AS_CONCAT')")
+            cursor.execute(f"SET SESSION TRANSACTION ISOLATION LEVEL {level.replace('-', ' ').upper()}")
+            if self.level == _SNAPSHOT:
+                cursor.execute("SET SESSION innodb_snapshot_isolation = 1")
+        except BaseException:
+            with suppress(self.module.Error):
+                connection.close()
+            raise
+        return connection
+
+    def _drop(self, cursor: Any) -> None:
+        """Drop the database, after disconnecting any of the run's clients that remain."""
+        cursor.execute(
+            "SELECT id FROM information_schema.processlist "
+            f"WHERE db = '{self.schema_name}' AND user = SUBSTRING_INDEX(USER(), '@', 1)"
+        )
+        for (client,) in cursor.fetchall():
+            with suppress(self.module.Error):  # already disconnected
+                cursor.execute(f"KILL {client:d}")
+        cursor.execute("SET SESSION lock_wait_timeout = 10")
+        cursor.execute(f"DROP DATABASE IF EXISTS {self.schema_name}")
+
+    def stop(self) -> None:
+        if self.schema:
+            self.schema.drop(self._drop, self.label)
+        super().stop()
+
+    def version(self) -> str:
+        with self.explain_errors(), closing(self._open()) as connection:
+            return _query_version(connection)
+
+    def is_invalid(self, error: BaseException) -> bool:
+        return super().is_invalid(error) or (bool(error.args) and error.args[0] in _INVALID)
+
+    def is_refused(self, error: BaseException) -> bool:
+        return bool(error.args) and error.args[0] in _ABORT_CODES
+
+
+def _find_address(url: str) -> dict[str, Any]:
+    """Return the driver's options for the server that a URL names. Raises DscheckError if it is ambiguous."""
+    parts = parse_url(url)
+    address = {"host": parts.hostname or "localhost", "port": parts.port or 3306}
+    for parameter, value in parse_qsl(parts.query.replace("+", "%2B")):
+        name = parameter.lower()
+        if name in _SOCKET_PARAMETERS:
+            if not os.path.exists(value):
+                raise DscheckError(
+                    f"{redact(url, [url])}: the socket does not exist, or you cannot access it; "
+                    "check the path, and that the server is running"
+                )
+            address["unix_socket"] = value
+        elif name in ("host", "port") and value.lower() != str(address[name]):
+            raise DscheckError(
+                f"{redact(url, [url])}: the parameter {parameter} differs from the URL's {name}, "
+                f"{address[name]}; write mysql://USER@HOST:PORT, or ?unix_socket=PATH for a socket"
+            )
+    return address
+
+
+def _query_version(connection: Any) -> str:
+    cursor = connection.cursor()
+    cursor.execute("SELECT version()")
+    [version] = cursor.fetchone()
+    return f"{'MariaDB' if 'mariadb' in version.lower() else 'MySQL'} {version.partition('-')[0]}"
+
+
+class MySQL(MariaDB):
+    """Its repeatable read is weaker than snapshot isolation: writes see what was committed since."""
+
+    name = extra = "mysql"
+    levels: ClassVar = dict.fromkeys(
+        ("repeatable-read", "read-committed", "read-uncommitted", "serializable"), "START TRANSACTION"
+    )
+    consistency_names: ClassVar = {}
+    server_program = Program(
+        "mysqld", "mysql-server", "MySQL", ("usr/sbin",), "install conda-forge's or Oracle's mysql-server"
+    )
+
+    def _init_data_folder(self, server: Path, data: Path) -> list[str]:
+        options = [*self._list_folder_options(data), "--innodb-buffer-pool-size=64M"]
+        options += ["--loose-innodb-redo-log-capacity=16M", "--performance-schema=OFF", "--skip-log-bin"]
+        options += ["--auto-generate-certs=OFF", "--loose-sha256-password-auto-generate-rsa-keys=OFF"]
+        options += [] if self.syncs else ["--innodb-flush-method=nosync"]
+        run_setup_command([server, *options, "--initialize-insecure"], user="mysql")
+        return [*options, "--loose-mysqlx=OFF"]  # the X plugin would listen on all interfaces

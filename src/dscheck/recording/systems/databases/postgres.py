@@ -1,0 +1,222 @@
+"""PostgreSQL."""
+
+from __future__ import annotations
+
+import re
+import signal
+from collections.abc import Mapping
+from contextlib import closing, nullcontext, suppress
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.network.hosts import Host
+from dscheck.recording.processes import (
+    Server,
+    create_owned_folder,
+    find_free_port,
+    run_setup_command,
+)
+from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS, SqlSession
+from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
+from dscheck.recording.systems.databases.statements import POSTGRES_QUOTED
+from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.urls import invalid_url_error, parse_url
+
+_PROGRAM: Final = Program(
+    "postgres", "postgresql", "PostgreSQL", ("usr/lib/postgresql/*/bin", "usr/pgsql-*/bin")
+)
+_ABORT_CODES: Final = frozenset({"40001", "40P01", "23505", "25P02"})
+"""Serialization failure, deadlock, unique violation, transaction already failed."""
+_CONFLICTS: Final = frozenset({"40001", "40P01", "55P03"})
+"""Serialization failure, deadlock, lock timeout."""
+_INVALID: Final = ("42", "3F", "0A")
+"""The SQLSTATE classes of syntax errors and access rule violations, unknown schemas, unsupported features."""
+_DUPLICATES: Final = frozenset({"42P06", "42P07", "42701", "42710"})
+"""The class 42 codes for duplicate objects, which a concurrent client may have created."""
+_SELECT_BLOCKED: Final = (
+    "SELECT pid FROM pg_catalog.pg_stat_activity "
+    "WHERE application_name = ? AND wait_event_type = 'Lock' AND pg_catalog.pg_blocking_pids(pid) <> '{}'"
+)
+_SELECT_CURRENT_SCHEMA: Final = "SELECT pg_catalog.current_schema()"
+
+
+class Postgres(DatabaseServer):
+    """PostgreSQL has three distinct levels: read uncommitted behaves like read committed."""
+
+    name = "postgres"
+    driver = "psycopg"
+    extra = "postgres"
+    stop_signal = signal.SIGINT  # after SIGTERM it would wait for its clients to leave
+    levels: ClassVar = {
+        "read-committed": "BEGIN ISOLATION LEVEL READ COMMITTED",
+        "read-uncommitted": "BEGIN ISOLATION LEVEL READ UNCOMMITTED",
+        "repeatable-read": "BEGIN ISOLATION LEVEL REPEATABLE READ",
+        "serializable": "BEGIN ISOLATION LEVEL SERIALIZABLE",
+    }
+    shares_tables = True
+    server_program = _PROGRAM
+
+    _options: str | None = None
+    """The start-up options that choose the schema; None behind a pooler, which may reject them."""
+
+    def start(self) -> None:
+        """Start a private server or, given a URL, create a schema on the user's server."""
+        if self.schema_name:
+            self._create_schema()
+            return
+        [host], port = self.network.hosts, find_free_port()
+        self.url = f"postgresql://postgres@{host.address}:{host.reached_at(port)}/postgres"
+        self.servers = [self.create_server(self.init_data_folder("postgres"), host, port, {})]
+        self.restart()
+
+    def init_data_folder(self, name: str) -> Path:
+        """Create a data folder with an empty database cluster, and return it."""
+        create_owned_folder(data := self.folder / name, "postgres")
+        options = ("-D", data, "-A", "trust", "-U", "postgres", "--locale=C", "--encoding=UTF8", "--no-sync")
+        run_setup_command([_PROGRAM.find_companion("initdb", self.find_server()), *options], user="postgres")
+        return data
+
+    def create_server(self, data: Path, host: Host, port: int, extra_settings: Mapping[str, str]) -> Server:
+        """Return a server for a data folder, without starting it."""
+        settings = {
+            "listen_addresses": host.address,
+            "port": str(port),
+            "unix_socket_directories": "",
+            "deadlock_timeout": "10ms",  # the default of one second would stall contended keys
+            "fsync": "on" if self.syncs else "off",
+            "max_connections": str(MAX_CONNECTIONS),
+            **extra_settings,
+        }
+        options = [part for name, value in settings.items() for part in ("-c", f"{name}={value}")]
+        server = self.find_server()
+        return Server([server, "-D", data, *options], data.with_suffix(".log"), "postgres", host)
+
+    def _create_schema(self) -> None:
+        self._require_valid_url()
+        self._reserve_schema()
+        kept = self.schema.connection if self.schema else None
+        with self.explain_errors(), nullcontext(kept) if kept else closing(self._open()) as connection:
+            if _is_direct(connection):
+                run_options = f"-c search_path={self.schema_name} -c application_name={self.schema_name}"
+                self._options = f"{connection.info.options} {run_options}".strip()
+
+    def _require_valid_url(self) -> None:
+        """Refuse a URL that libpq cannot parse, or splits within the password: its errors would quote it."""
+        parsed = None
+        with suppress(self.module.Error, UnicodeError):
+            parsed = self.module.conninfo.conninfo_to_dict(self.url)
+        if parsed is None:
+            raise invalid_url_error(self.url, "PostgreSQL does not accept one of its parts or parameters")
+        if "://" in self.url:
+            parts = parse_url(self.url)
+            if parts.netloc.count("@") > 1 or (
+                "@" not in parts.netloc and not parts.path and "@" in parts.query
+            ):
+                raise invalid_url_error(self.url, "it has more than one @")
+
+    def _open_node(self, url: str, **options: Any) -> Any:
+        if url != self.url:  # one of several nodes, which must be reachable as a standby too
+            options["target_session_attrs"] = "any"
+        return self.module.connect(url, autocommit=True, connect_timeout=5, **options)
+
+    def _is_replica(self, cursor: Any) -> bool:
+        return bool(cursor.execute("SHOW transaction_read_only").fetchone()[0] == "on")
+
+    def _is_read_only_error(self, error: BaseException) -> bool:
+        return getattr(error, "sqlstate", None) == "25006"
+
+    def connect(self) -> Any:
+        """Connect; on a user's server, unqualified names resolve in the schema of the run alone."""
+        if not self.schema_name:
+            return self._open()
+        connection = self._open(options=self._options)
+        try:
+            is_set = (
+                self._options and connection.execute(_SELECT_CURRENT_SCHEMA).fetchone()[0] == self.schema_name
+            )
+            if not (is_set and _is_direct(connection)):
+                connection.prepare_threshold = None  # prepared statements would stay in the pool
+                connection.cursor_factory = create_pinned_cursor_class(self.module, self.schema_name)
+                self.require_schema(connection, _SELECT_CURRENT_SCHEMA)
+        except BaseException:
+            connection.close()
+            raise
+        return connection
+
+    def _drop(self, cursor: Any) -> None:
+        """Drop the schema, after terminating any of the run's clients that are stuck in a transaction."""
+        with suppress(self.module.Error):  # the role may lack the permission
+            cursor.execute(
+                "SELECT pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE xact_start "
+                f"IS NOT NULL AND application_name = '{self.schema_name}' AND pid <> pg_backend_pid()"
+            )
+        cursor.execute(f"SET LOCAL lock_timeout = '10s'; DROP SCHEMA IF EXISTS {self.schema_name} CASCADE")
+
+    def stop(self) -> None:
+        if self.schema:
+            self.schema.drop(self._drop, self.label)
+        for server in self.servers:
+            server.stop(signal.SIGQUIT)  # SIGKILL would leak its shared memory
+
+    def version(self) -> str:
+        [[version]] = self.run_once("SHOW server_version")
+        return f"PostgreSQL {version.partition(' ')[0]}"
+
+    def is_refused(self, error: BaseException) -> bool:
+        return getattr(error, "sqlstate", None) in _ABORT_CODES
+
+    def is_invalid(self, error: BaseException) -> bool:
+        if (state := getattr(error, "sqlstate", None)) is None:  # raised by the driver
+            return super().is_invalid(error)
+        return state.startswith(_INVALID) and state not in _DUPLICATES
+
+    def is_conflict(self, error: BaseException) -> bool:
+        return getattr(error, "sqlstate", None) in _CONFLICTS
+
+    def count_blocked(self, session: SqlSession) -> int:
+        if self.schema_name:  # only then do the run's connections have an application name
+            with suppress(self.module.Error):  # the role may lack the permission
+                return len(session.run(_SELECT_BLOCKED, self.schema_name))
+        return 0
+
+    def is_rolled_back(self, cursor: Any) -> bool:
+        """PostgreSQL replies to the COMMIT of a failed transaction with ROLLBACK, not with an error."""
+        return bool(cursor.statusmessage == "ROLLBACK")
+
+
+def _is_direct(connection: Any) -> bool:
+    """Return whether a connection has a backend to itself: a pooler announces a made-up process id."""
+    [backend] = connection.execute("SELECT pg_catalog.pg_backend_pid()").fetchone()
+    return bool(backend == connection.info.backend_pid)
+
+
+_RESETS: Final = re.compile(r"(COMMIT|END|ABORT|ROLLBACK|PREPARE\s+TRANSACTION|RESET)\b", re.IGNORECASE)
+"""Statements that undo SET LOCAL."""
+
+
+def require_one_transaction(text: str) -> None:
+    """Raise DscheckError if a statement in `text` would run after SET LOCAL has been undone."""
+    statements = [part.strip() for part in POSTGRES_QUOTED.sub(" ", text).split(";") if part.strip()]
+    for statement in statements[:-1]:
+        if match := _RESETS.match(statement):
+            raise DscheckError(
+                f"behind a connection pooler, statements after {match[0]} in {text!r} would run outside "
+                "the schema of the run: pass them to `run` one by one"
+            )
+
+
+def create_pinned_cursor_class(psycopg: Any, schema: str) -> type:
+    """Return a cursor class whose statements all resolve unqualified names in `schema` alone."""
+    settings = (f"SET LOCAL search_path = {schema}, pg_temp;", f"SET LOCAL application_name = {schema};")
+
+    def execute(cursor: Any, query: str, params: Any = None) -> Any:
+        require_one_transaction(query)
+        has_failed = cursor.connection.info.transaction_status == psycopg.pq.TransactionStatus.INERROR
+        prefix = () if has_failed else settings  # a failed transaction accepts only its own end
+        psycopg.ClientCursor.execute(cursor, " ".join([*prefix, query]), params)
+        for _ in prefix:
+            cursor.nextset()
+        return cursor
+
+    return type("PinnedCursor", (psycopg.ClientCursor,), {"execute": execute})

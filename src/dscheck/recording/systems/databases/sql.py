@@ -1,0 +1,285 @@
+"""The base classes for SQL databases and their sessions."""
+
+from __future__ import annotations
+
+import re
+from abc import abstractmethod
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
+from copy import copy
+from typing import Any, ClassVar, Final, Self
+
+from dscheck._compat import aliases
+from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import redact
+from dscheck.recording.systems.connecting import find_advice, strip_noise
+from dscheck.recording.systems.databases.schema import Schema
+from dscheck.recording.systems.databases.statements import (
+    POSTGRES_QUOTED,
+    refuse_schema_change,
+    to_format_style,
+)
+from dscheck.recording.systems.invalid import mark_invalid
+from dscheck.recording.systems.system import NoEffect, Session, System
+
+MAX_CONNECTIONS: Final = 1_010
+"""The connection limit of private servers: the maximum number of clients, plus a few for health checks."""
+
+
+class Database(System):
+    """An SQL database. `levels` maps each level to its BEGIN statement, and `driver` is a PEP 249 module."""
+
+    offers = ("SQL", "registers", "set", "queue", "log")
+    default_workload = "append"
+    mark: ClassVar[str] = "%s"
+    """The driver's placeholder for a value in a statement."""
+    quoted: ClassVar[re.Pattern[str]] = POSTGRES_QUOTED
+    """Matches the strings, quoted names and comments of its dialect."""
+    skip_locked = "FOR UPDATE SKIP LOCKED"
+    """The clause that skips locked rows. It is cleared if the database turns out not to support it."""
+    shares_tables: ClassVar[bool] = False
+    """Whether one instance can run different levels on different tables without interference."""
+    schema: Schema | None = None
+    """The schema of this run, on a user's server."""
+
+    def list_levels(self) -> list[str]:
+        """Return the levels that the running server supports."""
+        return list(self.levels)
+
+    def qualified(self, table: str) -> str:
+        """Return the full name of a table of this run."""
+        return f"{self.schema.name}.{table}" if self.schema else table
+
+    def at_level(self, level: str) -> AbstractContextManager[Self]:
+        """Return a context manager for this database at another level, on the same server if possible."""
+        if not self.shares_tables:
+            return self.started(level, self.url, program=self._chosen_program)
+        other = copy(self)
+        other.level = type(self)(self.folder, level).level
+        return nullcontext(other)
+
+    def session(self, client: int = 0) -> SqlSession:
+        return SqlSession(self)
+
+    @abstractmethod
+    def connect(self) -> Any:
+        """Return a new connection in autocommit mode."""
+
+    def convert_placeholders(self, statement: str) -> str:
+        """Return a statement with the driver's placeholders in place of `?`."""
+        if self.mark == "%s":
+            return to_format_style(statement, self.quoted)
+        return statement.replace("?", self.mark)
+
+    def is_refused(self, error: BaseException) -> bool:
+        """Return whether an error from COMMIT is a definite failure. If in doubt, return False."""
+        return False
+
+    def is_invalid(self, error: BaseException) -> bool:
+        """Return whether an error is about the statement itself: its syntax, names, types or permissions."""
+        return isinstance(error, getattr(self.module, "ProgrammingError", ()))
+
+    def is_conflict(self, error: BaseException) -> bool:
+        """Return whether an error means that the database aborted a transaction because of a conflict."""
+        return self.is_refused(error)
+
+    def count_blocked(self, session: SqlSession) -> int:
+        """Return how many clients of this run are certainly waiting for a lock; 0 if that is not known."""
+        return 0
+
+    def is_rolled_back(self, cursor: Any) -> bool:
+        """Return whether a COMMIT that raised no error was in fact a rollback."""
+        return False
+
+    @property
+    def label(self) -> str:
+        """The name and address for messages, without the password."""
+        return f"{self.name} at {redact(self.url, [self.url])}" if self.url else self.name
+
+    @contextmanager
+    def explain_errors(self) -> Iterator[None]:
+        """Turn an error of the driver into a DscheckError that names the server."""
+        try:
+            yield
+        except (self.module.Error, NoEffect) as error:
+            has_code = len(error.args) == 2 and isinstance(error.args[0], int)  # as PyMySQL raises them
+            text = redact(str(error.args[1] if has_code else error), [self.url]).strip()
+            message = strip_noise(text.partition("\n")[0]) or type(error).__name__
+            advice = find_advice(message) if self.schema_name else ""
+            # the cause is not redacted
+            raise DscheckError(f"{self.label}: {message}{advice and '; '}{advice}") from None
+
+    def run_once(self, statement: str) -> list[tuple[Any, ...]]:
+        """Run a statement on a connection of its own, and return its rows. Raises DscheckError."""
+        with self.explain_errors(), closing(self.connect()) as connection:
+            cursor = connection.cursor()
+            cursor.execute(statement)
+            return list(cursor.fetchall()) if cursor.description else []
+
+    def require_schema(self, connection: Any, query: str) -> None:
+        """Close a connection and raise DscheckError unless `query` returns the schema of this run."""
+        cursor = connection.cursor()
+        cursor.execute(query)
+        if (schema := cursor.fetchone()[0]) != self.schema_name:
+            connection.close()
+            raise DscheckError(
+                f"{self.label}: a new connection is in the schema {schema}, not in {self.schema_name}; "
+                "use a URL that always leads to the same server and database"
+            )
+
+    def answers(self, node: int = 0) -> bool:
+        with suppress(self.module.Error):
+            self.connect().close()
+            return True
+        return False
+
+
+class SqlSession(Session):
+    """A session on an SQL database. Registers, the set, the queue and the log are each a table."""
+
+    def __init__(self, database: Database) -> None:
+        self.database = database
+        self._connection: Any = None
+        self._cursor: Any = None
+        self._registers, self._elements, self._jobs, self._records = map(
+            database.qualified, ("registers", "elements", "jobs", "records")
+        )
+
+    @property
+    def errors(self) -> tuple[type[BaseException], ...]:
+        return (self.database.module.Error,)
+
+    @property
+    def is_open(self) -> bool:
+        return self._connection is not None
+
+    @property
+    def table_prefix(self) -> str:
+        return self.database.qualified("")
+
+    def _connect(self) -> Any:
+        return self.database.connect()
+
+    def run(self, statement: str, *values: Any) -> list[tuple[Any, ...]]:
+        """Run an SQL statement and return its rows. `?` is the placeholder for a value."""
+        if self.database.schema:
+            refuse_schema_change(statement, self.database.quoted)
+        if self._connection is None:
+            self._connection = self._connect()
+            # reused, because each DuckDB cursor is a separate connection
+            self._cursor = self._connection.cursor()
+        arguments = (self.database.convert_placeholders(statement), values) if values else (statement,)
+        try:
+            self._cursor.execute(*arguments)
+        except self.database.module.Error as error:
+            if self.database.is_invalid(error):
+                mark_invalid(error, statement)
+            raise
+        return list(self._cursor.fetchall()) if self._cursor.description else []
+
+    def begin(self) -> None:
+        """Begin a transaction at the run's isolation level."""
+        self.run(self.database.levels[self.database.level])
+
+    def commit(self) -> None:
+        """Commit. Raises NoEffect on a definite failure, and the driver's error if indeterminate."""
+        try:
+            self._cursor.execute("COMMIT")
+        except self.database.module.Error as error:
+            self.roll_back()
+            if self.database.is_refused(error):
+                raise NoEffect(str(error)) from error
+            raise
+        if self.database.is_rolled_back(self._cursor):
+            raise NoEffect("COMMIT returned ROLLBACK")
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Run the block in a transaction. Raises the same errors as `commit`."""
+        try:
+            self.begin()
+            yield
+        except BaseException as error:  # a definite failure, because COMMIT was never sent
+            self.roll_back()
+            if isinstance(error, self.database.module.Error):
+                raise NoEffect(str(error)) from error
+            raise
+        self.commit()
+
+    def roll_back(self) -> None:
+        """Roll back the current transaction, or close the connection if that fails."""
+        try:
+            self._cursor.execute("ROLLBACK")
+        except Exception:  # no transaction is open, or the connection is lost
+            self.close()
+
+    def close(self) -> None:
+        if self._connection is not None:
+            with suppress(Exception):  # it may be gone already
+                self._connection.close()
+            self._connection = None
+
+    def prepare(self) -> None:
+        self.run(f"CREATE TABLE {self._registers} (id INTEGER PRIMARY KEY, value INTEGER)")
+        self.run(f"CREATE TABLE {self._elements} (element INTEGER PRIMARY KEY)")
+        self.run(f"CREATE TABLE {self._jobs} (id INTEGER PRIMARY KEY)")
+        self.run(f"CREATE TABLE {self._records} (place INTEGER, value INTEGER)")
+        self.run(f"CREATE INDEX places ON {self._records} (place)")
+        try:
+            self.run(f"SELECT id FROM {self._jobs} {self.database.skip_locked}")
+        except self.errors:
+            self.database.skip_locked = ""
+
+    def fill(self, table: str, values: str, keys: range) -> None:
+        name = table if "." in table else self.database.qualified(table)
+        self.run(f"INSERT INTO {name} VALUES " + ", ".join(f"({key}, {values})" for key in keys))
+
+    def read(self, key: int) -> int | None:
+        [[value]] = self.run(f"SELECT value FROM {self._registers} WHERE id = ?", key)
+        result: int | None = value
+        return result
+
+    def write(self, key: int, value: int) -> None:
+        self.run(f"UPDATE {self._registers} SET value = ? WHERE id = ?", value, key)
+
+    def cas(self, key: int, old: int | None, new: int) -> bool:
+        matches = self.read(key) == old
+        if matches:
+            self.write(key, new)
+        return matches
+
+    def add(self, element: int) -> None:
+        self.run(f"INSERT INTO {self._elements} VALUES (?)", element)
+
+    def elements(self) -> list[int]:
+        return [element for (element,) in self.run(f"SELECT element FROM {self._elements}")]
+
+    def enqueue(self, job: int) -> None:
+        self.run(f"INSERT INTO {self._jobs} VALUES (?)", job)
+
+    def dequeue(self) -> int | None:
+        rows = self.run(f"SELECT id FROM {self._jobs} ORDER BY id LIMIT 1 {self.database.skip_locked}")
+        if not rows and self.run(f"SELECT id FROM {self._jobs} LIMIT 1"):
+            raise NoEffect("all remaining jobs are held by other clients")
+        for (job,) in rows:
+            self.run(f"DELETE FROM {self._jobs} WHERE id = ?", job)
+        return rows[0][0] if rows else None
+
+    def send(self, value: int) -> int:
+        """Append a record. Under weak isolation, two clients can be given the same offset."""
+        offset = self.increment(0)
+        self.run(f"INSERT INTO {self._records} VALUES (?, ?)", offset, value)
+        return offset
+
+    def poll(self, after: int) -> list[tuple[int, int]]:
+        return self.run(
+            f"SELECT place, value FROM {self._records} WHERE place > ? ORDER BY place LIMIT 20", after
+        )
+
+
+def count_changed_rows(session: SqlSession) -> int:
+    """Return how many rows the last statement of a session changed, or -1 if the driver does not know."""
+    return int(getattr(session._cursor, "rowcount", -1))
+
+
+aliases.names(__name__, {"CONNECTIONS": "MAX_CONNECTIONS"})

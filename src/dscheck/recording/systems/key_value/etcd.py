@@ -1,0 +1,198 @@
+"""etcd: a key-value store replicated with Raft."""
+
+from __future__ import annotations
+
+import re
+from contextlib import closing, suppress
+from http.client import HTTPException
+from math import ceil
+from typing import Any, ClassVar, Final
+
+from dscheck.recording.processes import Server, find_free_port
+from dscheck.recording.systems.invalid import mark_invalid
+from dscheck.recording.systems.key_value.etcd_gateway import (
+    GatewayConnection,
+    GatewayError,
+    decode,
+    encode,
+    select_prefix,
+)
+from dscheck.recording.systems.key_value.etcd_keys import EtcdKeys
+from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
+
+_ELEMENT_PREFIX: Final = "element "
+"""The key prefix of the set's elements."""
+_INVALID: Final = re.compile(r'"code": ?(3|7|12)\b|^etcd returned \d+ Not Found|"message": ?"Not Found"')
+"""In an error reply: gRPC's INVALID_ARGUMENT, PERMISSION_DENIED or UNIMPLEMENTED, or an unknown path."""
+_IS_ABSENT: Final = {"target": "VERSION"}
+"""A comparison that holds if the key does not exist, that is, if its version is 0."""
+
+
+class Etcd(System):
+    """Reads are `linearizable`, or `serializable`: served from a node's local state, which may be stale."""
+
+    name = "etcd"
+    levels: ClassVar = dict.fromkeys(("linearizable", "serializable"), "")
+    offers = ("registers", "set", "leases")
+    sizes = range(1, 10)
+    election_seconds = 3.0
+    advertises = True
+    server_program = Program("etcd", "etcd-server", "etcd")
+    key_space: EtcdKeys | None = None
+    """The keys and leases of this run, on a user's server."""
+
+    def start(self) -> None:
+        """Start private servers or, given a URL, reserve a key prefix on the user's server."""
+        if self.url:
+            self.key_space = EtcdKeys(self.url, self.schema_name)
+            self.ports = [endpoint.port for endpoint in self.key_space.endpoints]
+            self.key_space.reserve()
+            return
+        hosts = self.network.hosts
+        etcd = self.find_server()
+        self.ports = [find_free_port() for _ in hosts]
+        peer_ports = [find_free_port() for _ in hosts]
+        peers = [f"http://{address}" for address in self.network.reached_at(peer_ports)]
+        names = [f"node-{number}" for number in range(1, len(hosts) + 1)]
+        for name, host, port, peer_port, peer in zip(
+            names, hosts, self.ports, peer_ports, peers, strict=True
+        ):
+            options: dict[str, object] = {
+                "name": name,
+                "data-dir": self.folder / name,
+                "listen-client-urls": f"http://{host.address}:{port}",
+                "advertise-client-urls": f"http://{host.address}:{port}",
+                "listen-peer-urls": f"http://{host.address}:{peer_port}",
+                "initial-advertise-peer-urls": peer,
+                "initial-cluster": ",".join(map("{}={}".format, names, peers)),
+                "heartbeat-interval": 50,
+                "election-timeout": 500,
+                "logger": "zap",
+                "log-outputs": "stderr",
+            }
+            command = [str(etcd), *(f"--{option}={value}" for option, value in options.items())]
+            self.servers.append(Server(command, self.folder / f"{name}.log", host=host))
+        self.launch()
+
+    def stop(self) -> None:
+        if self.key_space:
+            self.key_space.release()
+        super().stop()
+
+    def session(self, client: int = 0) -> EtcdSession:
+        return EtcdSession(self, client % len(self.ports))
+
+    def connect(self, node: int) -> GatewayConnection:
+        """Connect to a node. Raises NoEffect on failure, because no request has been sent yet."""
+        if self.key_space:
+            return self.key_space.connect(node)
+        host, port = self.network.hosts[node], self.ports[node]
+        return GatewayConnection(open_connection(host, host.address, port), host.address, port)
+
+    def _get_status(self, node: int) -> dict[str, Any]:
+        """Return a node's status, or an empty dictionary if it does not respond."""
+        with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
+            return session.request("maintenance/status", {})
+        return {}
+
+    def version(self) -> str:
+        return self.key_space.version if self.key_space else f"etcd {self._get_status(0)['version']}"
+
+    def answers(self, node: int = 0) -> bool:
+        if self.key_space:  # the user may lack the permission for the status
+            with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
+                return bool(session.run("kv/range", {"key": encode(session.key_prefix)}))
+            return False
+        return bool(self._get_status(node))
+
+    def leader(self) -> int | None:
+        if self.key_space and len(self.ports) == 1:
+            return super().leader()
+        statuses = [self._get_status(node) for node in range(len(self.ports))]
+        if not all(statuses) or len({status.get("leader") for status in statuses}) > 1:
+            return None
+        members = [status["header"]["member_id"] for status in statuses]
+        leader = statuses[0].get("leader")
+        return members.index(leader) if leader in members else None  # a URL may leave members out
+
+
+class EtcdSession(Session):
+    """A connection to one node's JSON gateway: `run("kv/range", {"key": "YQ=="})`."""
+
+    errors = (OSError, HTTPException, ValueError)
+
+    def __init__(self, system: Etcd, node: int) -> None:
+        self._system, self._node, self._key_space = system, node, system.key_space
+        self._connection: GatewayConnection | None = None
+        self.key_prefix = self._key_space.prefix if self._key_space else ""
+        self._first_lease = self._key_space.first_lease if self._key_space else 0
+
+    @property
+    def is_open(self) -> bool:
+        return self._connection is not None
+
+    def run(self, statement: str, *values: Any) -> dict[str, Any]:
+        body = values[0] if values else {}
+        if self._key_space:
+            self._key_space.require_own_keys(statement, body)
+        return self.request(statement, body)
+
+    def request(self, path: str, body: object) -> dict[str, Any]:
+        """Like `run`, but also for requests that name no key of the run."""
+        self._connection = self._connection or self._system.connect(self._node)
+        try:
+            if self._key_space:
+                return self._key_space.request(self._connection, f"/v3/{path}", body)
+            return self._connection.request(f"/v3/{path}", body)
+        except GatewayError as error:
+            if _INVALID.search(str(error)):
+                mark_invalid(error, path, *filter(None, [body]))
+            raise
+
+    def close(self) -> None:
+        if self._connection is not None:
+            self._connection.close()
+        self._connection = None
+
+    def read(self, key: int) -> int | None:
+        pairs = self._read_range({"key": encode(f"{self.key_prefix}{key}")})
+        return int(decode(pairs[0]["value"])) if pairs else None
+
+    def write(self, key: int, value: int) -> None:
+        self.run("kv/put", self._encode_pair(key, value))
+
+    def cas(self, key: int, old: int | None, new: int) -> bool:
+        condition = {"target": "VALUE", "value": encode(old)} if old is not None else _IS_ABSENT
+        return self._put_if(condition, self._encode_pair(key, new))
+
+    def _put_if(self, condition: dict[str, str], put: dict[str, str]) -> bool:
+        """Put a key-value pair if `condition` holds for the key, and return whether it did."""
+        request = {"compare": [{"key": put["key"], **condition}], "success": [{"request_put": put}]}
+        return bool(self.run("kv/txn", request).get("succeeded"))
+
+    def lend(self, key: int, name: int, seconds: float) -> bool:
+        """Create a key that expires with an etcd lease."""
+        lease = str(self._first_lease + name)
+        self.request("lease/grant", {"ID": lease, "TTL": ceil(seconds)})
+        return self._put_if(_IS_ABSENT, {**self._encode_pair(f"lock {key}", name), "lease": lease})
+
+    def give_back(self, key: int, name: int) -> None:
+        self.request("lease/revoke", {"ID": str(self._first_lease + name)})
+
+    def add(self, element: int) -> None:
+        self.run("kv/put", self._encode_pair(f"{_ELEMENT_PREFIX}{element}", ""))
+
+    def elements(self) -> list[int]:
+        prefix = self.key_prefix + _ELEMENT_PREFIX
+        pairs = self._read_range(select_prefix(prefix))
+        return [int(decode(pair["key"]).removeprefix(prefix)) for pair in pairs]
+
+    def _read_range(self, keys: dict[str, str]) -> list[dict[str, str]]:
+        """Return the matching key-value pairs, using the run's read mode."""
+        reply = self.run("kv/range", {**keys, "serializable": self._system.level == "serializable"})
+        pairs: list[dict[str, str]] = reply.get("kvs", [])
+        return pairs
+
+    def _encode_pair(self, key: object, value: object) -> dict[str, str]:
+        return {"key": encode(f"{self.key_prefix}{key}"), "value": encode(value)}

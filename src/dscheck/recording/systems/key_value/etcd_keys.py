@@ -1,0 +1,154 @@
+"""The keys and leases of a run on a user's etcd cluster."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import closing
+from http.client import HTTPException
+from secrets import randbelow
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.systems.key_value.endpoint import parse_endpoints
+from dscheck.recording.systems.key_value.etcd_gateway import (
+    GatewayConnection,
+    GatewayError,
+    decode,
+    encode,
+    select_prefix,
+)
+from dscheck.recording.systems.key_value.key_space import KeySpace
+from dscheck.recording.systems.programs import require_supported
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.systems.urls import invalid_url_error
+
+_LEASE_IDS: Final = 1 << 32
+"""The size of a run's range of lease ids. Leases have no names, so a prefix cannot separate them."""
+_STALE_TOKEN: Final = re.compile("invalid auth token|revision of auth store is old|revision in header is old")
+_KEY_REQUESTS: Final = ("kv/range", "kv/put", "kv/deleterange", "kv/txn")
+
+
+class EtcdKeys(KeySpace):
+    """The sessions of a process share one token, because the server hashes the password for each login."""
+
+    def __init__(self, url: str, name: str) -> None:
+        defaults = {key: os.environ.get(f"ETCDCTL_{key.upper()}", "") for key in ("cacert", "cert", "key")}
+        defaults["user"], _, password = os.environ.get("ETCDCTL_USER", "").partition(":")
+        defaults["password"] = os.environ.get("ETCDCTL_PASSWORD") or password
+        super().__init__(url, parse_endpoints(url, 2379, defaults), name)
+        if self.endpoints[0].database:
+            raise invalid_url_error(url, "etcd has no databases, and ?prefix=TEXT sets the start of the keys")
+        self.first_lease = (1 + randbelow((1 << 31) - 1)) * _LEASE_IDS
+        self._token: str | None = None if self.endpoints[0].user else ""
+        self._admin_node = 0
+        """The node that checks and removes the keys. It changes after an error."""
+
+    def connect(self, node: int) -> GatewayConnection:
+        """Connect to a node. Raises NoEffect on failure."""
+        endpoint = self.endpoints[node]
+        return GatewayConnection(endpoint.connect(), endpoint.host, endpoint.port)
+
+    def request(self, connection: GatewayConnection, path: str, body: object) -> dict[str, Any]:
+        """Send a request once, after logging in if there is no valid token."""
+        if (token := self._token) is None:
+            token = self._token = self._log_in(connection)
+        try:
+            return connection.request(path, body, token)
+        except GatewayError as error:
+            if not _STALE_TOKEN.search(str(error)):
+                raise
+            self._token = None
+            raise OSError("the token has expired") from None
+
+    def _log_in(self, connection: GatewayConnection) -> str:
+        login = {"name": self.endpoints[0].user, "password": self.endpoints[0].password}
+        try:
+            return str(connection.request("/v3/auth/authenticate", login).get("token", ""))
+        except (OSError, HTTPException, ValueError) as error:
+            if "authentication is not enabled" in str(error):
+                return ""
+            connection.close()
+            raise OSError(f"cannot log in: {error}") from None
+
+    def _request_once(self, path: str, body: object) -> dict[str, Any]:
+        try:
+            with closing(self.connect(self._admin_node)) as connection:
+                return self.request(connection, f"/v3/{path}", body)
+        except (NoEffect, OSError, HTTPException):
+            self._admin_node = (self._admin_node + 1) % len(self.endpoints)
+            raise
+
+    def _shares_data(self, node: int) -> bool:
+        return self._get_cluster_id(node) == self._get_cluster_id(0)
+
+    def _get_cluster_id(self, node: int) -> object:
+        with closing(self.connect(node)) as connection:
+            reply = self.request(connection, "/v3/kv/range", {"key": encode(self.prefix)})
+        return reply.get("header", {}).get("cluster_id")
+
+    def _inspect(self, node: int) -> None:
+        with closing(self.connect(node)) as connection:
+            version = connection.request("/version").get("etcdserver")
+        if not version:
+            raise DscheckError(f"{self.label} is not an etcd server: check the port")
+        self.version = f"etcd {version}"
+        require_supported(self.version, self.label)
+
+    def _list_leases(self) -> list[int]:
+        """Return the run's leases; none if the user may not list them. They then expire by themselves."""
+        try:
+            leases = self._request_once("lease/leases", {}).get("leases", [])
+        except GatewayError as error:
+            if "permission denied" not in str(error):
+                raise
+            return []
+        ids = (int(lease["ID"]) for lease in leases)
+        return [lease for lease in ids if 0 <= lease - self.first_lease < _LEASE_IDS]
+
+    def _is_empty(self) -> bool:
+        reply = self._request_once("kv/range", {**select_prefix(self.prefix), "count_only": True})
+        return not int(reply.get("count", 0)) and not self._list_leases()
+
+    def _probe_removal(self) -> None:
+        self._request_once("kv/deleterange", select_prefix(self.prefix))
+
+    def _remove(self) -> None:
+        self._request_once("kv/deleterange", select_prefix(self.prefix))
+        with closing(self.connect(self._admin_node)) as connection:
+            for lease in self._list_leases():
+                try:
+                    self.request(connection, "/v3/lease/revoke", {"ID": str(lease)})
+                except GatewayError as error:
+                    if "lease not found" not in str(error):  # otherwise it has just expired
+                        raise
+
+    def _advise(self, message: str) -> str:
+        if "user name is empty" in message or "authentication failed" in message:
+            return "give the user in the URL, and the password there or in ETCDCTL_PASSWORD"
+        if "permission denied" in message:
+            return f"a run must read and write the keys {self.prefix}*; ?prefix=TEXT sets their start"
+        if "CommonName" in message:
+            return "use a password, and a client certificate without a common name"
+        if "returned 404" in message:
+            return "check that this is etcd's client port, and that `enable-grpc-gateway` is on"
+        return ""
+
+    def require_own_keys(self, path: str, body: object) -> None:
+        """Raise DscheckError unless a workload's request names only keys of the run."""
+        if path not in _KEY_REQUESTS or not self._has_only_own_keys(body):
+            raise self.refuse(path)
+
+    def _has_only_own_keys(self, part: object) -> bool:
+        if isinstance(part, list | tuple):
+            return all(map(self._has_only_own_keys, part))
+        if not isinstance(part, dict):
+            return True
+        try:
+            for name in part.keys() & {"key", "range_end", "rangeEnd"}:
+                is_end = name != "key" and part[name] in (encode(""), select_prefix(self.prefix)["range_end"])
+                if not is_end and not decode(part[name]).startswith(self.prefix):
+                    return False
+        except (TypeError, ValueError):  # not base64
+            return False
+        return all(map(self._has_only_own_keys, part.values()))

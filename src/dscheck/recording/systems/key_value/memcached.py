@@ -1,0 +1,113 @@
+"""memcached: a single-node, in-memory key-value store that loses all data on restart."""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any, ClassVar
+
+from dscheck.recording.network.hosts import Host
+from dscheck.recording.processes import Server, find_free_port
+from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
+from dscheck.recording.systems.invalid import mark_invalid
+from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
+
+
+class Memcached(System):
+    """Linearizable, as long as it neither restarts nor evicts."""
+
+    name = "memcached"
+    levels: ClassVar = {"memory": ""}
+    offers = ("registers",)
+    server_program = Program("memcached", "memcached", "memcached")
+
+    def start(self) -> None:
+        [host] = self.network.hosts
+        self.ports = [find_free_port()]
+        options = {
+            "listen": host.address,
+            "port": self.ports[0],
+            "conn-limit": MAX_CONNECTIONS,
+            "user": "root",
+        }
+        server = self.find_server()
+        command: list[str | Path] = [server, *(f"--{name}={value}" for name, value in options.items())]
+        self.servers.append(Server(command, self.folder / "memcached.log", host=host))
+        self.restart()
+
+    def session(self, client: int = 0) -> MemcachedSession:
+        return MemcachedSession(self.network.hosts[0], self.ports[0])
+
+    def version(self) -> str:
+        with closing(self.session()) as session:
+            return f"memcached {session.run('version')[1]}"
+
+    def answers(self, node: int = 0) -> bool:
+        with closing(self.session()) as session, suppress(NoEffect, *session.errors):
+            return bool(session.run("version"))
+        return False
+
+
+class MemcachedSession(Session):
+    """A text-protocol connection. `run("set 3 0 0 2", 17)` returns the reply's words and any value."""
+
+    errors = (OSError, ValueError)
+
+    def __init__(self, host: Host, port: int) -> None:
+        self._host, self._port = host, port
+        self._socket: Any = None
+
+    @property
+    def is_open(self) -> bool:
+        return self._socket is not None
+
+    def close(self) -> None:
+        if self._socket is not None:
+            self._reader.close()
+            self._socket.close()
+        self._socket = None
+
+    def run(self, statement: str, *values: Any) -> list[str]:
+        if self._socket is None:
+            self._socket = open_connection(self._host, self._host.address, self._port)
+            self._reader = self._socket.makefile("rb")
+        self._socket.sendall("".join(f"{line}\r\n" for line in (statement, *values)).encode())
+        words = self._read_line().split()
+        if words[0] == "VALUE":
+            words.append(self._read_line())
+            self._read_line()
+        elif "ERROR" in words[0]:
+            error = ValueError(f"memcached returned {' '.join(words)}")
+            raise error if words[0] == "SERVER_ERROR" else mark_invalid(error, statement)
+        return words
+
+    def _read_line(self) -> str:
+        line: bytes = self._reader.readline()
+        if not line.endswith(b"\r\n"):
+            raise ConnectionError("the server closed the connection")
+        return line[:-2].decode()
+
+    def _store(self, command: str, key: int, value: int, *extra_words: str) -> bool:
+        """Send a storage command (set, add or cas), and return whether the value was stored."""
+        words = (command, str(key), "0 0", str(len(str(value))), *extra_words)
+        return self.run(" ".join(words), value) == ["STORED"]
+
+    def read(self, key: int) -> int | None:
+        reply = self.run(f"get {key}")
+        return int(reply[-1]) if reply[1:] else None
+
+    def write(self, key: int, value: int) -> None:
+        self._store("set", key, value)
+
+    def cas(self, key: int, old: int | None, new: int) -> bool:
+        """Compare and set with memcached's CAS token, which changes with every write."""
+        if old is None:
+            return self._store("add", key, new)
+        reply = self.run(f"gets {key}")
+        return reply[-1] == str(old) and self._store("cas", key, new, reply[4])
+
+    def increment(self, key: int) -> int:
+        if (reply := self.run(f"incr {key} 1")) != ["NOT_FOUND"]:
+            return int(reply[0])
+        return super().increment(key)

@@ -1,0 +1,137 @@
+"""Workloads that imitate applications of an SQL database: a bank, payments, and a rate limiter."""
+
+from __future__ import annotations
+
+from time import monotonic_ns
+from typing import ClassVar, Final
+
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.workloads.workload import Client, Workload
+
+_ACCOUNT_COUNT: Final = 8
+_INITIAL_BALANCE: Final = 100
+
+
+class Bank(Workload):
+    """Transfers between accounts, and reads of all balances, whose total must never change."""
+
+    tables = (
+        "CREATE TABLE @.accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL)",
+        "INSERT INTO @.accounts VALUES "
+        + ", ".join(f"({account}, {_INITIAL_BALANCE})" for account in range(_ACCOUNT_COUNT)),
+    )
+    header: ClassVar = {
+        "datatype": "bank",
+        "initial": dict.fromkeys(map(str, range(_ACCOUNT_COUNT)), _INITIAL_BALANCE),
+    }
+
+    def act(self, client: Client) -> None:
+        if client.random.random() < 0.5:
+            _read_balances(client)
+            return
+        source, target = client.random.sample(range(_ACCOUNT_COUNT), 2)
+        amount = client.random.randint(1, 5)
+        transfer = {"from": str(source), "to": str(target), "amount": amount}
+        with client.call("transfer", transfer):
+            for account, change in ((source, -amount), (target, amount)):
+                [[balance]] = client.session.run_qualified(
+                    "SELECT balance FROM @.accounts WHERE id = ?", account
+                )
+                if balance + change < 0:
+                    raise NoEffect("insufficient funds")
+                client.session.run_qualified(
+                    "UPDATE @.accounts SET balance = ? WHERE id = ?", balance + change, account
+                )
+
+    def finish(self, client: Client) -> None:
+        _read_balances(client)
+
+
+def _read_balances(client: Client) -> None:
+    with client.call("read") as call:
+        rows = client.session.run_qualified("SELECT id, balance FROM @.accounts")
+        call.result = {str(account): balance for account, balance in rows}
+
+
+class Payments(Workload):
+    """Clients repeat payments that carry an idempotency key.
+
+    A payment is inserted unless its key exists. Under weak isolation, concurrent requests pay twice.
+    """
+
+    tables = (
+        "CREATE TABLE @.payments (account INTEGER, payment INTEGER, amount INTEGER, receipt INTEGER)",
+        "CREATE INDEX of_account ON @.payments (account, payment)",
+    )
+    header: ClassVar = {"datatype": "payments"}
+
+    def act(self, client: Client) -> None:
+        account, run = self.key(client, uses=12), client.session.run_qualified
+        if client.random.random() < 0.2:
+            _read_total(client, account)
+            return
+        payment = client.random.randrange(4)
+        with client.call("pay", (payment, amount := 10 + payment), key=account) as call:
+            rows = run("SELECT receipt FROM @.payments WHERE account = ? AND payment = ?", account, payment)
+            call.result = rows[0][0] if rows else client.next()
+            if not rows:
+                run("INSERT INTO @.payments VALUES (?, ?, ?, ?)", account, payment, amount, call.result)
+
+    def finish(self, client: Client) -> None:
+        """Read the total of every account."""
+        for [account] in self._resume_keys(client):
+            _read_total(client, account)
+
+
+def _read_total(client: Client, account: int) -> None:
+    with client.call("read", key=account) as call:
+        rows = client.session.run_qualified("SELECT amount FROM @.payments WHERE account = ?", account)
+        call.result = sum(amount for (amount,) in rows)
+
+
+_CAPACITY: Final = 5
+_TOKENS_PER_SECOND: Final = 100
+_TICK_NS: Final = 10_000_000
+"""The resolution of timestamps. Fewer distinct timestamps make the history faster to check."""
+_UNITS_PER_TOKEN: Final = 1_000_000_000
+"""Buckets count billionths of a token, so that the refill per nanosecond is an integer."""
+
+
+class RateLimiter(Workload):
+    """Token buckets, stored in a table. A request takes a token if there is one.
+
+    Under weak isolation, two requests can share the last token.
+    """
+
+    tables = (
+        "CREATE TABLE @.buckets (id INTEGER PRIMARY KEY, tokens BIGINT NOT NULL, moment BIGINT NOT NULL)",
+    )
+    key_table = ("buckets", f"{_CAPACITY * _UNITS_PER_TOKEN}, 0")
+    header: ClassVar = {
+        "datatype": "rate-limiter",
+        "hints": {"capacity": _CAPACITY, "rate": _TOKENS_PER_SECOND},
+    }
+
+    def act(self, client: Client) -> None:
+        self._request_token(client, self.key(client, uses=30))
+
+    def finish(self, client: Client) -> None:
+        """Request a token from every bucket, which is the only way to observe it."""
+        for [key] in self._resume_keys(client):
+            self._request_token(client, key)
+
+    def _request_token(self, client: Client, key: int) -> None:
+        now = monotonic_ns() // _TICK_NS * _TICK_NS
+        with client.call("allow", now, key=key) as call:
+            [[tokens, latest]] = client.session.run_qualified(
+                "SELECT tokens, moment FROM @.buckets WHERE id = ?", key
+            )
+            now = max(now, latest)
+            tokens = min(tokens + (now - latest) * _TOKENS_PER_SECOND, _CAPACITY * _UNITS_PER_TOKEN)
+            call.result = tokens >= _UNITS_PER_TOKEN
+            client.session.run_qualified(
+                "UPDATE @.buckets SET tokens = ?, moment = ? WHERE id = ?",
+                tokens - _UNITS_PER_TOKEN * call.result,
+                now,
+                key,
+            )

@@ -1,0 +1,107 @@
+"""Workloads that deliver messages: a job queue, a transactional outbox, and a log."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from dscheck.recording.systems.system import NoEffect, Session
+from dscheck.recording.workloads.workload import Client, Workload
+
+
+class Queue(Workload):
+    """Enqueues and dequeues. Some workers crash while holding a job, which must then be redelivered."""
+
+    needs = "queue"
+    _final_read_fits_any_act = True
+    header: ClassVar = {"datatype": "unordered-queue"}
+
+    def act(self, client: Client) -> None:
+        if client.memory or client.random.random() < 0.45:
+            client.memory.clear()
+            job = client.next()
+            with client.call("enqueue", job):
+                self.put(client.session, job)
+            return
+        client.memory["enqueue next"] = True  # cleared below if the dequeue returns a job
+        if self._dequeue(client, crashes=client.random.random() < 0.05) is not None:
+            client.memory.clear()
+
+    def finish(self, client: Client) -> None:
+        """Drain the queue, so that any job still missing is known to be lost."""
+        while self._dequeue(client) is not None:
+            pass
+
+    def _dequeue(self, client: Client, crashes: bool = False) -> int | None:
+        with client.call("dequeue") as call:
+            call.result = job = self.take(client.session)
+            if crashes:
+                client.session.close()
+                raise NoEffect("simulated worker crash")
+        return job
+
+    def put(self, session: Session, job: int) -> None:
+        """Add a job."""
+        session.enqueue(job)
+
+    def take(self, session: Session) -> int | None:
+        """Remove and return a job, or return None if there is none."""
+        return session.dequeue()
+
+
+class Outbox(Queue):
+    """The transactional outbox: an order and its message commit together, and relays send the message.
+
+    A relay finds an unsent message and marks it as sent. If two find the same one, it is sent twice.
+    """
+
+    needs = "SQL"
+    tables = (
+        "CREATE TABLE @.orders (id INTEGER PRIMARY KEY)",
+        "CREATE TABLE @.outbox (id INTEGER PRIMARY KEY, sent INTEGER NOT NULL)",
+        "CREATE INDEX unsent ON @.outbox (sent, id)",
+    )
+
+    def put(self, session: Session, job: int) -> None:
+        session.run_qualified("INSERT INTO @.orders VALUES (?)", job)
+        session.run_qualified("INSERT INTO @.outbox VALUES (?, 0)", job)
+
+    def take(self, session: Session) -> int | None:
+        rows = session.run_qualified("SELECT id FROM @.outbox WHERE sent = 0 ORDER BY id LIMIT 1")
+        for (message,) in rows:
+            session.run_qualified("UPDATE @.outbox SET sent = 1 WHERE id = ?", message)
+        return rows[0][0] if rows else None
+
+
+class Log(Workload):
+    """Sends and polls. Every record must get a unique offset, and no consumer may skip one."""
+
+    needs = "log"
+    _final_read_fits_any_act = True
+    header: ClassVar = {"datatype": "log", "hints": {"whole_final_polls": True}}
+
+    def act(self, client: Client) -> None:
+        if client.random.random() < 0.5:
+            self._poll(client)
+            return
+        value = client.next()
+        with client.call("send", value) as call:
+            call.result = client.session.send(value)
+
+    def finish(self, client: Client) -> None:
+        """Read the whole log."""
+        if client.memory.pop("has new process", False):
+            client.memory.clear()  # the polls of one process must cover the whole log
+        try:
+            while self._poll(client):
+                pass
+        except client.session.errors:
+            client.memory["has new process"] = True
+            raise
+
+    def _poll(self, client: Client) -> bool:
+        """Poll from the client's last offset, and return whether there were any records."""
+        with client.call("poll") as call:
+            call.result = records = client.session.poll(client.memory.get("offset", 0))
+        if records:
+            client.memory["offset"] = records[-1][0]
+        return bool(records)

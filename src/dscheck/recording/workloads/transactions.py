@@ -1,0 +1,152 @@
+"""Workloads of transactions that provoke isolation anomalies."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from dscheck.histories.capture.recorder import Transaction
+from dscheck.recording.workloads.workload import Client, Workload
+
+KEYS_PER_TRANSACTION: Final = 16
+
+
+class RegisterTransactions(Workload):
+    """A workload of transactions on registers."""
+
+    def finish(self, client: Client) -> None:
+        """Read every register."""
+        for keys in self._resume_keys(client, KEYS_PER_TRANSACTION):
+            with client.transaction(only_reads=True) as transaction:
+                for key in keys:
+                    transaction.read(key, client.session.read(key))
+
+
+class Registers(RegisterTransactions):
+    """Elle's rw-register workload: transactions with reads and blind writes of registers."""
+
+    def act(self, client: Client) -> None:
+        steps = self.steps(client)
+        with client.transaction(only_reads=all(steps)) as transaction:
+            for is_read in steps:
+                key = self.key(client, uses=12)
+                if is_read:
+                    transaction.read(key, client.session.read(key))
+                else:
+                    value = client.next()
+                    transaction.write(key, value)
+                    client.session.write(key, value)
+
+
+class LostUpdate(RegisterTransactions):
+    """Detects a lost update: two transactions read the same value, and both overwrite it."""
+
+    def act(self, client: Client) -> None:
+        key, value = self.key(client, uses=12), client.next()
+        with client.transaction() as transaction:
+            transaction.read(key, client.session.read(key))
+            transaction.write(key, value)
+            client.session.write(key, value)
+
+
+class WriteSkew(RegisterTransactions):
+    """A transaction reads two registers, and writes one if both are unset. Write skew sets both."""
+
+    def act(self, client: Client) -> None:
+        first = self.key(client, uses=4) // 2 * 2
+        target = client.random.randrange(2)
+        with client.transaction() as transaction:
+            values = [client.session.read(first + index) for index in (0, 1)]
+            for index in (0, 1):
+                transaction.read(first + index, values[index])
+            if values == [None, None]:
+                value = client.next()
+                transaction.write(first + target, value)
+                client.session.write(first + target, value)
+
+
+class LongFork(RegisterTransactions):
+    """Detects a long fork: one reader sees only the first write, and another sees only the second."""
+
+    def act(self, client: Client) -> None:
+        first, role = self.key(client, uses=4) // 2 * 2, client.random.randrange(4)
+        with client.transaction(only_reads=role >= 2) as transaction:
+            if role < 2:
+                value = client.next()
+                transaction.write(first + role, value)
+                client.session.write(first + role, value)
+            else:
+                for key in (first, first + 1):
+                    transaction.read(key, client.session.read(key))
+
+
+class Append(Workload):
+    """Elle's list-append workload: transactions that append to lists and read them.
+
+    A list reveals the order of its appends, so this workload exposes more about a database than any other.
+    """
+
+    tables = ("CREATE TABLE @.lists (id INTEGER PRIMARY KEY, items TEXT NOT NULL)",)
+    key_table = ("lists", "' '")  # in some SQL modes, an empty string is NULL
+
+    def act(self, client: Client) -> None:
+        steps = self.steps(client)
+        with client.transaction(only_reads=all(steps)) as transaction:
+            for is_read in steps:
+                key = self.key(client, uses=12)
+                if is_read:
+                    transaction.read(key, _read_list(client, key))
+                else:
+                    item = client.next()
+                    transaction.append(key, item)
+                    client.session.run_qualified(
+                        "UPDATE @.lists SET items = items || ? WHERE id = ?", f" {item}", key
+                    )
+
+    def finish(self, client: Client) -> None:
+        """Read every list."""
+        for keys in self._resume_keys(client, KEYS_PER_TRANSACTION):
+            with client.transaction(only_reads=True) as transaction:
+                for key in keys:
+                    transaction.read(key, _read_list(client, key))
+
+
+def _read_list(client: Client, key: int) -> list[int]:
+    [[items]] = client.session.run_qualified("SELECT items FROM @.lists WHERE id = ?", key)
+    return [int(item) for item in items.split()]
+
+
+_SEATS_PER_GROUP: Final = 4
+
+
+class Phantom(Workload):
+    """A transaction queries a group of seats, then either takes one if all are free, or repeats the query."""
+
+    tables = ("CREATE TABLE @.seats (id INTEGER PRIMARY KEY, value INTEGER)",)
+
+    def act(self, client: Client) -> None:
+        first = self.key(client, uses=4) * _SEATS_PER_GROUP
+        seats = range(first, first + _SEATS_PER_GROUP)
+        with client.transaction() as transaction:
+            for attempt in range(2):
+                taken = _query_seats(client, transaction, seats)
+                if attempt == 0 and not taken and client.random.random() < 0.5:
+                    seat, value = client.random.choice(seats), client.next()
+                    transaction.write(seat, value)
+                    client.session.run_qualified("INSERT INTO @.seats VALUES (?, ?)", seat, value)
+                    return
+
+    def finish(self, client: Client) -> None:
+        """Read every seat."""
+        for groups in self._resume_keys(client, KEYS_PER_TRANSACTION):
+            with client.transaction(only_reads=True) as transaction:
+                seats = range(groups.start * _SEATS_PER_GROUP, groups.stop * _SEATS_PER_GROUP)
+                _query_seats(client, transaction, seats)
+
+
+def _query_seats(client: Client, transaction: Transaction, seats: range) -> dict[int, int]:
+    """Read a range of seats, and return the values of those that are taken."""
+    query = "SELECT id, value FROM @.seats WHERE id BETWEEN ? AND ?"
+    taken = dict(client.session.run_qualified(query, seats[0], seats[-1]))
+    for seat in seats:
+        transaction.read(seat, taken.get(seat))
+    return taken
