@@ -22,7 +22,8 @@ import pytest
 from dscheck import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import Keywords, example, linearizable
-from dscheck.testing.concurrency import budget, scheduling_points
+from dscheck.testing.concurrency import budget
+from dscheck.testing.concurrency.scheduling import scheduling_points
 from testing.checks import assert_fails, assert_passes
 from testing.shared_objects import Cache, Desk, LockedCache
 

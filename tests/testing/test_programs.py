@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from dscheck import DscheckError
 from dscheck.testing import LAST, Gives
-from dscheck.testing.concurrency.members import find_members
-from dscheck.testing.concurrency.programs import CallStrategies, build_program_strategy
+from dscheck.testing.concurrency.objects.members import find_members
+from dscheck.testing.concurrency.search.programs import CallStrategies, build_program_strategy
 
 
 class Ticket:

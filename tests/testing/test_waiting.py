@@ -14,7 +14,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from dscheck.testing.concurrency.members import find_members
+from dscheck.testing.concurrency.objects.members import find_members
 from testing.checks import assert_fails, assert_passes
 
 pytestmark = pytest.mark.slow

@@ -32,7 +32,7 @@ FAULTS = ("crash", "restart", "lose", "duplicate", "partition", "heal")
 HAS_COVER = "cover" in signature(conforms).parameters
 """Before that, an adapter could not get its initial state or show what it sent."""
 if HAS_COVER:
-    from dscheck.testing.model_based.paths import PathCache
+    from dscheck.testing.model_based.walker import PathCache
 
 State = tuple[int, ...]
 

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
         sequentially_consistent,
         serializable,
     )
-    from dscheck.testing.concurrency.operations import LAST, Keywords
-    from dscheck.testing.concurrency.programs import Gives
+    from dscheck.testing.concurrency.objects.operations import LAST, Keywords
+    from dscheck.testing.concurrency.search.programs import Gives
     from dscheck.testing.conformance import conforms
     from dscheck.testing.model_runs import runs
     from dscheck.testing.strategies.histories import anomalies, histories
@@ -39,9 +39,9 @@ __all__ = [
 
 _DECORATORS = "dscheck.testing.concurrency.decorators"
 _MODULES = {
-    "Gives": "dscheck.testing.concurrency.programs",
-    "Keywords": "dscheck.testing.concurrency.operations",
-    "LAST": "dscheck.testing.concurrency.operations",
+    "Gives": "dscheck.testing.concurrency.search.programs",
+    "Keywords": "dscheck.testing.concurrency.objects.operations",
+    "LAST": "dscheck.testing.concurrency.objects.operations",
     "anomalies": "dscheck.testing.strategies.histories",
     "conforms": "dscheck.testing.conformance",
     "example": _DECORATORS,

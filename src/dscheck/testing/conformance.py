@@ -19,8 +19,7 @@ from dscheck.testing.model_based.cover import DEFAULT_LENGTH, CoverKind, CoverOp
 from dscheck.testing.model_based.driver import Mismatch
 from dscheck.testing.model_based.python_driver import PythonDriver
 from dscheck.testing.model_based.walker import ModelWalker
-from dscheck.testing.summaries import report_summary
-from dscheck.testing.vacuity import require_nonvacuous
+from dscheck.testing.summaries import report_summary, require_nonvacuous
 
 
 def conforms(

@@ -41,7 +41,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     """Attach the account of a pass to the test report, or write the page of a failed check."""
     result = yield
     summary = getattr(getattr(item, "function", None), "dscheck_summary", None)
-    summaries = [*([summary] if isinstance(summary, str) else []), *getattr(item, _COLLECTED, ())]
+    summaries = [summary] if isinstance(summary, str) else []
+    summaries += getattr(item, _COLLECTED, ())
     if summaries and call.when == "call" and not call.excinfo:
         result.get_result().dscheck_summary = "\n".join(
             dict.fromkeys(summaries)

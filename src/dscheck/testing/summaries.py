@@ -1,4 +1,4 @@
-"""The accounts of checks that passed inside a test function, on their way to the user."""
+"""The accounts of checks in test functions: a vacuous pass is refused, and any other is reported."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from dscheck.common.account import Account
+from dscheck.common.errors import DscheckError
 from dscheck.common.text import escape_lines
+from dscheck.common.verdict import Verdict
 
 _collectors: list[list[str]] = []
 
@@ -27,3 +30,13 @@ def collect_summaries() -> Iterator[list[str]]:
         yield _collectors[-1]
     finally:
         _collectors.pop()
+
+
+def require_nonvacuous(name: str, account: Account) -> None:
+    """Raise DscheckError, listing what was checked and skipped, unless the test could have failed."""
+    if account.verdict(complete=True) is not Verdict.HOLDS:
+        details = [f"  {title:<9} {text}" for title, text in account.rows()]
+        prefix = f"{name}:" if account.strict else f"{name}: nothing was tested:"
+        reasons = [f"{prefix} {doubt}" for doubt in account.doubts]
+        advice = "leave out strict=True" if account.strict else "pass allow_vacuous=True"
+        raise DscheckError("\n".join([*reasons, *details, f"  to accept such a test anyway, {advice}"]))

@@ -16,8 +16,8 @@ from threading import get_ident
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow
-from dscheck.testing.concurrency.members import supports_with
-from dscheck.testing.concurrency.operations import (
+from dscheck.testing.concurrency.objects.members import supports_with
+from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
     ENTER,
     EXIT,
@@ -31,9 +31,9 @@ from dscheck.testing.concurrency.operations import (
     take_snapshot,
     takes_result,
 )
-from dscheck.testing.concurrency.result_contents import add_contents, format_contents
-from dscheck.testing.concurrency.tasks import ScheduledLoop
-from dscheck.testing.concurrency.threads import ScheduledThread, run_traced
+from dscheck.testing.concurrency.objects.result_contents import add_contents, format_contents
+from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
 
 _MAX_GENERATOR_ITEMS: Final = 1000
 """A generator that a method returns is consumed up to this length."""
@@ -108,9 +108,8 @@ class Client:
         snapshot, text = run_traced(None, self._observe, result)
         if manager is None:
             return CallOutcome(result, snapshot, f"returned {text}")
-        return CallOutcome(
-            result, (Opaque(manager), snapshot), "entered" + f" as {text}" * (result is not None)
-        )
+        description = "entered" if result is None else f"entered as {text}"
+        return CallOutcome(result, (Opaque(manager), snapshot), description)
 
     def _observe(self, result: Any) -> tuple[Any, str]:
         """Return the snapshot and the text of a result. An error in reading it is not the call's."""

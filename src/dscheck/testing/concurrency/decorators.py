@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Unpack
 
-from dscheck.testing.concurrency.linearization import Criterion
-from dscheck.testing.concurrency.operations import MethodCall
+from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.objects.operations import MethodCall
 from dscheck.testing.concurrency.trials import EXAMPLES_ATTRIBUTE, Options, Test, build_test
 
 

@@ -21,7 +21,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.clients import Client, resolve
 from dscheck.testing.concurrency.final_state import FinalValue, read_public_data
-from dscheck.testing.concurrency.operations import (
+from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
     EXIT,
     CallRecord,
@@ -30,13 +30,19 @@ from dscheck.testing.concurrency.operations import (
     format_call,
     takes_result,
 )
-from dscheck.testing.concurrency.patched_clocks import random_seeds
-from dscheck.testing.concurrency.result_fields import hide_fields
-from dscheck.testing.concurrency.schedules import Choices
-from dscheck.testing.concurrency.scheduling_points import ExecutedLine, TraceScope
-from dscheck.testing.concurrency.tasks import ScheduledLoop
-from dscheck.testing.concurrency.threads import Abandoned, ThreadScheduler, current_actor, never, run_traced
-from dscheck.testing.concurrency.virtual_time import PATIENCE, VirtualClock
+from dscheck.testing.concurrency.objects.result_fields import hide_fields
+from dscheck.testing.concurrency.scheduling.patched_clocks import random_seeds
+from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine, TraceScope
+from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
+from dscheck.testing.concurrency.scheduling.threads import (
+    Abandoned,
+    ThreadScheduler,
+    current_actor,
+    never,
+    run_traced,
+)
+from dscheck.testing.concurrency.scheduling.virtual_time import PATIENCE, VirtualClock
 
 Order = Sequence[CallRecord]
 """A sequential order of calls."""
@@ -241,7 +247,8 @@ class ProgramRun:
                 len(asyncio.all_tasks(loop).difference(self._tasks)) or loop.has_own_work
             )
         errors = list(self.scheduler.background_errors)
-        for task in loop.tasks if loop else ():
+        tasks = loop.tasks if loop else ()
+        for task in tasks:
             if task.done() and not task.cancelled():
                 is_unretrieved = task._log_traceback
                 if (error := task.exception()) and self.scheduler.is_sequential:

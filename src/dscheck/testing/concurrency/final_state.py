@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from types import NoneType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.introspection import get_attributes
-from dscheck.testing.concurrency.operations import CallRecord, Program, take_snapshot
-from dscheck.testing.concurrency.scheduling_points import ExecutedLine
+from dscheck.testing.concurrency.objects.introspection import get_attributes
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program, take_snapshot
+from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
 
 _STATISTIC: Final = re.compile(
     r"(?:^|_)(?:hits?|miss|misses|lookups|evictions|stats?|last|peak|max|cache)(?:_|$)"
@@ -68,12 +68,12 @@ def read_public_data(instance: object, assigned: Container[str]) -> dict[str, Fi
     for name, value in get_attributes(instance).items():
         if name[0] == "_":
             continue
+        is_mapping = type(value) in _MAPPINGS
+        is_assigned_sequence = type(value) in _SEQUENCES and name in assigned
         if type(value) in (int, float):
             values[name] = FinalValue(take_snapshot(value), repr(value))
-        elif (type(value) in _MAPPINGS or (type(value) in _SEQUENCES and name in assigned)) and _is_plain(
-            value
-        ):
-            values[name] = FinalValue(_Unordered(take_snapshot(value)), repr(value), type(value) in _MAPPINGS)
+        elif (is_mapping or is_assigned_sequence) and _is_plain(value):
+            values[name] = FinalValue(_Unordered(take_snapshot(value)), repr(value), is_mapping)
     return values
 
 
@@ -89,7 +89,8 @@ def _is_plain(value: Any, depth: int = 2) -> bool:
         return False
     if cls in _MAPPINGS and any(type(item) is tuple for item in value.values()):
         return False
-    return all(_is_plain(item, depth - 1) for item in (*value, *(value.values() if cls in _MAPPINGS else ())))
+    items = [*value, *value.values()] if cls in _MAPPINGS else value
+    return all(_is_plain(item, depth - 1) for item in items)
 
 
 def is_statistic(name: str) -> bool:
@@ -103,10 +104,12 @@ def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = 
     For `mappings`, the call's first read counts, because storing an item reads the name again.
     """
     lost: set[str] = set()
+    # for each name and each actor that has read it: whether another actor has written it since
     is_stale: dict[str, dict[str, bool]] = {}
     for line in lines:
-        for readers in is_stale.values() if line.mark else ():
-            readers.pop(line.actor, None)
+        if line.mark:  # a call begins or ends, so the actor's earlier reads no longer count
+            for readers in is_stale.values():
+                readers.pop(line.actor, None)
         for name, is_write in line.accesses:
             readers = is_stale.setdefault(name, {})
             if not is_write:

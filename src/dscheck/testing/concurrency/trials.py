@@ -18,22 +18,27 @@ from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.specifications.specification import Specification
 from dscheck.testing.concurrency.budget import Budget, convert_runs
+from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.checking.oracles import NondeterminismError, create_specification_oracle
 from dscheck.testing.concurrency.clients import NeedsLoop
-from dscheck.testing.concurrency.enumeration import PairSearch
 from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.linearization import Criterion
-from dscheck.testing.concurrency.members import find_members, has_assertions, has_member, list_unused_members
-from dscheck.testing.concurrency.object_graph import analyze
-from dscheck.testing.concurrency.operations import AWAIT, ENTER, ITERATE, Program
-from dscheck.testing.concurrency.oracles import NondeterminismError, create_specification_oracle
-from dscheck.testing.concurrency.patching import patch_primitives
-from dscheck.testing.concurrency.program_check import ProgramChecker, ProgramFailed
-from dscheck.testing.concurrency.programs import CallStrategies, build_program_strategy
-from dscheck.testing.concurrency.result_fields import VolatileFieldsFound
-from dscheck.testing.concurrency.schedules import Choices
-from dscheck.testing.concurrency.scheduling_points import TraceScope
-from dscheck.testing.concurrency.statistics import Coverage
-from dscheck.testing.vacuity import require_nonvacuous
+from dscheck.testing.concurrency.objects.members import (
+    find_members,
+    has_assertions,
+    has_member,
+    list_unused_members,
+)
+from dscheck.testing.concurrency.objects.object_graph import analyze
+from dscheck.testing.concurrency.objects.operations import AWAIT, ENTER, ITERATE, Program
+from dscheck.testing.concurrency.objects.result_fields import VolatileFieldsFound
+from dscheck.testing.concurrency.scheduling.patching import patch_primitives
+from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.concurrency.search.enumeration import PairSearch
+from dscheck.testing.concurrency.search.program_check import ProgramChecker, ProgramFailed
+from dscheck.testing.concurrency.search.programs import CallStrategies, build_program_strategy
+from dscheck.testing.concurrency.search.statistics import Coverage
+from dscheck.testing.summaries import require_nonvacuous
 
 Test = Callable[..., Any]
 """A pytest test function. Before it is decorated, it returns the object to test."""
@@ -185,10 +190,10 @@ class _TestRunner:
         for name, reason in self._calls.skipped.items():
             if options["methods"] or not self._calls.by_member:
                 raise DscheckError(f"{self._name}.{name} cannot be called: {reason}; {_ARGUMENTS_REMEDY}")
-        specification = "spec" in options and partial(
-            create_specification_oracle, first, options["spec"], level
-        )
-        self._checker = ProgramChecker(self._name, subject, level, specification or None)
+        create_oracle = None
+        if "spec" in options:
+            create_oracle = partial(create_specification_oracle, first, options["spec"], level)
+        self._checker = ProgramChecker(self._name, subject, level, create_oracle)
 
     def _examine(self, previous: Any, instance: Any) -> None:
         """Find the members of the object, and the code to trace."""
@@ -204,7 +209,7 @@ class _TestRunner:
         self._members = find_members(
             instance, options["methods"], options["exclude"], is_awaited=subject.is_awaited
         )
-        if "spec" in options:  # it has no function for them
+        if "spec" in options:  # a specification has no functions for implicit members
             self._members = {name: one for name, one in self._members.items() if not one.is_implicit}
         elif not options["methods"]:
             subject.ignored_attributes = options["exclude"]
@@ -217,7 +222,7 @@ class _TestRunner:
         for name in (call[0] for program in examples for client in program for call in client):
             if not has_member(self._instance, name):
                 raise DscheckError(f"{self._name} has no {name}: the @example is out of date")
-        while True:
+        while True:  # starts again when a run shows that a member is async, or that a field is volatile
             phases = self._plan_phases()
             try:
                 for phase in phases:
@@ -240,8 +245,10 @@ class _TestRunner:
         self._keep_first_uses(phases)
         account = self._build_account(phases)
         require_nonvacuous(self._name, account)
-        labels = [f"{'tasks' if one.are_tasks else 'threads'}: " * (len(phases) > 1) for one in phases]
-        covered = [("covered", f"{label}{one}") for label, one in zip(labels, self._coverage, strict=True)]
+        covered = []
+        for phase, coverage in zip(phases, self._coverage, strict=True):
+            clients = "tasks" if phase.are_tasks else "threads"
+            covered.append(("covered", f"{clients}: {coverage}" if len(phases) > 1 else str(coverage)))
         rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), *covered, *account.doubt_rows()))
         return "\n".join([f"{self._name}: no violation found", *rows])
 
@@ -309,8 +316,9 @@ class _TestRunner:
         options, work = self._options, self._subject.work
         budget = Budget(work, seconds)
         results: dict[str, ProgramFailed | None] = {}  # shrinking requires that a program repeats its result
-        shrinking: list[Budget] = []
+        shrinking: list[Budget] = []  # the first is the budget for shrinking, from the first failure on
 
+        # Hypothesis derives its seed from the source of this function: any edit changes the programs.
         def attempt(program: Program) -> None:
             work.add_program()
             if (key := repr(program)) not in results:

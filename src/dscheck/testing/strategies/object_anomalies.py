@@ -32,8 +32,14 @@ UNOBSERVABLE: Final[dict[str, tuple[str, ...]]] = {
     "lost-write": ("unique-ids", "sequence", "total-queue", "reentrant-lock"),
     "aborted-read": ("unique-ids", "sequence"),
     "duplicate": (
-        *("register", "cas-register", "multi-register", "rw-register", "mutex", "set"),
-        *("rate-limiter", "payments"),
+        "register",
+        "cas-register",
+        "multi-register",
+        "rw-register",
+        "mutex",
+        "set",
+        "rate-limiter",
+        "payments",
     ),
 }
 """The data types in which an anomaly has no provable effect.

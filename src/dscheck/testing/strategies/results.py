@@ -104,9 +104,14 @@ def _guess_results(state: Any) -> Iterator[Any]:
         return
     yield from range(len(state) + 1)
     is_map = bool(state) and all(isinstance(row, tuple) and len(row) == 2 for row in state)
-    yield dict(state) if is_map else state
-    for column in zip(*state, strict=True) if is_map else ():
-        slices = _list_slices(column)
-        yield from (*slices, *(items[::-1] for items in slices), sum(filter(is_number, column)))
+    if is_map:
+        yield dict(state)
+        for column in zip(*state, strict=True):  # the keys, then the values
+            slices = _list_slices(column)
+            yield from slices
+            yield from (items[::-1] for items in slices)
+            yield sum(filter(is_number, column))
+    else:
+        yield state
     for part in state:
         yield from _guess_results(part)

@@ -1,0 +1,107 @@
+"""Brute-force search for a sequential order of calls that reproduces their concurrent results.
+
+This applies the definition directly (Herlihy and Wing, "Linearizability: a correctness condition for
+concurrent objects", 1990, section 2). Programs are small enough to replay every order on the object itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from enum import Enum
+
+from dscheck.testing.concurrency.execution import Order
+from dscheck.testing.concurrency.objects.operations import EXIT, CallRecord, are_equivalent
+
+Replay = Callable[[Order, Order], Sequence[CallRecord]]
+"""Runs the calls of the first argument sequentially. It may run the second's afterwards, to fill a cache."""
+
+
+class Criterion(Enum):
+    """A correctness criterion, which determines the pairs of calls whose order must be preserved."""
+
+    LINEARIZABLE = "linearizable"
+    SEQUENTIALLY_CONSISTENT = "sequentially consistent"
+    SERIALIZABLE = "serializable"
+
+    def must_precede(self, first: CallRecord, second: CallRecord) -> bool:
+        """Return whether `first` must come before `second`.
+
+        A cancelled call may take effect at any later time.
+        """
+        if first.was_cancelled:
+            return False
+        if second.call[0] == EXIT and (first.client, first.index) == (second.client, second.index):
+            return True
+        match self:
+            case Criterion.LINEARIZABLE:
+                return first.completed is not None and first.completed < second.invoked
+            case Criterion.SEQUENTIALLY_CONSISTENT:
+                return first.client == second.client and first.invoked < second.invoked
+            case Criterion.SERIALIZABLE:
+                return False
+
+
+class OrderSearch:
+    """A backtracking search for a valid sequential order. `order` is the result, or None if there is none.
+
+    A cancelled call may or may not have taken effect. A call that blocked forever must also block when it is
+    replayed after all the others. If several did, `block_together` is called with the order and with them.
+    """
+
+    def __init__(
+        self,
+        operations: Sequence[CallRecord],
+        level: Criterion,
+        replay: Replay,
+        block_together: Callable[[Order, Order], bool] = lambda _order, _blocked: True,
+    ) -> None:
+        self.has_missed_rendezvous = False
+        """Whether an order was rejected only because the blocked calls would release one another."""
+        self.dead_ends: list[Sequence[CallRecord]] = []
+        """The rejected sequential replays, each up to its first differing result."""
+        self._level, self._replay, self._block_together = level, replay, block_together
+        self._times = sorted({time for call in operations for time in (call.start_time, call.end_time)})
+        """The virtual times to try, because a call may have read the clock at any time while it ran."""
+        self._blocked = [call for call in operations if call.completed is None]
+        # the likeliest order comes first: by completion, and without the cancelled calls
+        ended = (call for call in operations if call.completed is not None)
+        self.order = self._search((), sorted(ended, key=lambda call: (call.was_cancelled, call.completed)))
+
+    def _search(self, order: tuple[CallRecord, ...], remaining: list[CallRecord]) -> Order | None:
+        if all(call.was_cancelled for call in remaining) and all(
+            self._check_blocks(order, call) for call in self._blocked
+        ):
+            if len(self._blocked) < 2 or self._block_together(order, self._blocked):
+                return order
+            self.has_missed_rendezvous = True
+        for call in remaining:
+            others = [other for other in remaining if other is not call]
+            if any(self._level.must_precede(other, call) for other in others):
+                continue
+            for start in (time for time in self._times if call.start_time <= time <= call.end_time):
+                prefix = (*order, replace(call, start_time=start))
+                complete = self._search(prefix, others) if self._check_prefix(prefix, others) else None
+                if complete is not None:
+                    return complete
+        return None
+
+    def _check_prefix(self, order: Order, others: Order) -> bool:
+        """Return whether replaying `order` reproduces its results. If not, record a dead end."""
+        replayed = self._replay(order, others)
+        matches = reproduces(replayed, order)
+        if not matches:
+            self.dead_ends.append(replayed)
+        return matches
+
+    def _check_blocks(self, order: Order, call: CallRecord) -> bool:
+        """Return whether `call` also blocks forever after `order`. If not, record a dead end."""
+        return self._check_prefix((*order, call), ())
+
+
+def reproduces(replayed: Sequence[CallRecord], order: Order) -> bool:
+    """Return whether a replay gives the results of `order`, and blocks forever where that does."""
+    if len(replayed) != len(order) or (replayed[-1].completed is None) != (order[-1].completed is None):
+        return False
+    pairs = [pair for pair in zip(replayed, order, strict=True) if not pair[1].was_cancelled]
+    return are_equivalent([replay.outcome for replay, _ in pairs], [call.outcome for _, call in pairs])

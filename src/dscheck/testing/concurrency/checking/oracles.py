@@ -1,0 +1,413 @@
+"""Test oracles: check a run's results against the object's own sequential behaviour or a specification."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import islice
+from math import inf
+from operator import attrgetter
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
+from dscheck.consistency.verification import Verification
+from dscheck.consistency.verify import verify
+from dscheck.histories.capture.log_file import snapshot_json
+from dscheck.histories.capture.parameters import Parameters
+from dscheck.histories.capture.watched_calls import WatchedCall, with_watched
+from dscheck.histories.not_found import is_named_like_a_read, is_not_found_error
+from dscheck.histories.python_objects import to_history
+from dscheck.specifications.specification import Specification
+from dscheck.testing.concurrency.checking.cancelling_calls import (
+    excuse_if_cancelled,
+    find_cancellers,
+    has_raised_cancellation,
+)
+from dscheck.testing.concurrency.checking.linearization import Criterion, OrderSearch, reproduces
+from dscheck.testing.concurrency.checking.reporting import format_sequential_results
+from dscheck.testing.concurrency.checking.waiting import SearchLimitError, WaitingSearch
+from dscheck.testing.concurrency.execution import Order, RecordedCalls, Subject
+from dscheck.testing.concurrency.final_state import find_lost_updates, is_statistic
+from dscheck.testing.concurrency.objects.operations import (
+    ENTER,
+    EXIT,
+    SETTER,
+    CallRecord,
+    Program,
+    are_equivalent,
+    format_call,
+    split_call,
+)
+from dscheck.testing.concurrency.objects.result_fields import (
+    VolatileFieldsFound,
+    find_volatile_fields,
+    relax_wait_statistics,
+)
+from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule
+from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
+
+
+class NondeterminismError(DscheckError):
+    """Repeating the same calls gave a different result for `member`."""
+
+    def __init__(self, member: str, message: str) -> None:
+        super().__init__(message)
+        self.member = member
+
+
+@dataclass(frozen=True)
+class Violation:
+    """Results that the oracle does not allow."""
+
+    explanation: str
+    """The text that shows which results would have been allowed."""
+    build_verification: Callable[[], Verification]
+    """Returns the violation as a result of `verify`, which can be rendered as a page."""
+
+
+Oracle = Callable[[Sequence[CallRecord]], Violation | None]
+"""Returns the violation in the operations of one run, or None."""
+
+_OrderKey = tuple[tuple[object, ...], ...]
+_MAX_VARIANTS: Final = 200
+"""The limit of replays, for one run, that differ in the progress of the object's own threads and tasks."""
+
+
+class SequentialOracle:
+    """An oracle that allows the results that the object itself gives when it is used sequentially."""
+
+    def __init__(self, subject: Subject, program: Program, level: Criterion) -> None:
+        self.undecided = 0
+        """The number of runs for which the search of waiting calls or of the object's own work was cut."""
+        self._subject, self._program, self._level = subject, program, level
+        self._replays: dict[_OrderKey, Sequence[CallRecord]] = {}
+        self._variants: dict[tuple[_OrderKey, Schedule], tuple[Choices, Sequence[CallRecord]]] = {}
+        """The replays of each order under schedules of the object's own work."""
+        self._last_matches: dict[_OrderKey, Schedule] = {}
+        self._remaining_variants = 0
+        self._waiting = WaitingSearch(subject, program, level)
+        subject.may_time_out_early = True  # a specification cannot explain such runs
+
+    def __call__(self, operations: Sequence[CallRecord]) -> Violation | None:
+        if not isinstance(operations, RecordedCalls):
+            return self._check_results(operations)
+        if operations.early_timeout is not None:
+            return self._check_progress(operations) or self._check_ignored_timeout(operations)
+        if violation := self._check_results(operations):
+            return violation
+        if error := find_error_of_race(self._subject, self._program, self._level, operations):
+            text = f"A thread or task of the object ended with {error!r}. In sequential runs, none does."
+            return self._build_violation(operations, [text])
+        return None
+
+    def _build_violation(self, operations: Sequence[CallRecord], lines: Sequence[str]) -> Violation:
+        return Violation(
+            "\n".join(lines), partial(_build_verification, self._subject, operations, self._level, lines)
+        )
+
+    def _check_progress(self, operations: RecordedCalls) -> Violation | None:
+        """Check a run with an early timeout, whose results no sequential run need have.
+
+        It is a violation only if calls then block or time out, and no sequence of the others leads to that.
+        """
+        later = [call for call in operations.timed_out if call.invoked > (operations.early_timeout or 0)]
+        stuck = [call for call in operations if call.completed is None or call in later]
+        if not stuck or self._subject.own_work.total():
+            return None
+        limit = len(self._replays) + _MAX_VARIANTS
+
+        def replay(order: Order, _: Order) -> Sequence[CallRecord]:
+            if len(self._replays) > limit:
+                raise SearchLimitError
+            return self._replay(order, ())
+
+        for call in stuck:
+            ended = (one for one in operations if one is not call and one.completed is not None)
+            optional = [replace(one, was_cancelled=True, end_time=one.start_time) for one in ended]
+            try:
+                if OrderSearch([*optional, call], self._level, replay).order is not None:
+                    return None
+            except SearchLimitError:
+                self.undecided += 1
+                return None
+        text = (
+            f"A timeout expired while other clients could run. Then {format_call(stuck[0].call)} "
+            "waited in vain, which it does in no sequential run."
+        )
+        return self._build_violation(operations, [text])
+
+    def _check_ignored_timeout(self, operations: RecordedCalls) -> Violation | None:
+        """Check the results of a run in which a call went on after an early timeout, as if it had the lock.
+
+        The signs are a result that the call also has in a sequential run, and a lost update.
+        """
+        call = operations.timed_out_early
+        if not call or call.result is None or call.result is False or self._subject.own_work.total():
+            return None
+        if any(one.completed is None or one.was_cancelled for one in operations):
+            return None
+        search = OrderSearch(operations, self._level, self._replay)
+        replayed = (one for dead_end in search.dead_ends for one in dead_end if one.call[0] == call.call[0])
+        if search.order is not None or not any(
+            one.end_time == one.start_time and are_equivalent([one.outcome], [call.outcome])
+            for one in replayed
+        ):
+            return None
+        if all(map(is_statistic, find_lost_updates(self._trace(operations)))):
+            return None
+        text = f"A timeout of {format_call(call.call)} expired while other clients could run, but it went on."
+        return self._build_violation(operations, [text, "", *format_sequential_results(search.dead_ends)])
+
+    def _trace(self, operations: RecordedCalls) -> list[ExecutedLine]:
+        """Repeat a run, and return its lines."""
+        lines: list[ExecutedLine] = []
+        self._subject.run_concurrently(self._program, Choices(operations.choices.schedule), lines)
+        return lines
+
+    def _check_results(self, operations: Sequence[CallRecord]) -> Violation | None:
+        search = OrderSearch(operations, self._level, self._replay, self._waiting.block_together)
+        if search.order is not None:
+            return None
+        relaxed, statistics = relax_wait_statistics(operations)
+        assumptions = {f"{name} measures waiting, so it may be higher under overlap" for name in statistics}
+        if isinstance(operations, RecordedCalls) and any(map(has_raised_cancellation, operations)):
+            cancellers = find_cancellers(operations, self._trace(operations))
+            relaxed = [excuse_if_cancelled(call, cancellers) for call in relaxed]
+            assumptions |= {f"{call.call[0]} is meant to cancel other calls" for call in cancellers}
+        if assumptions:
+            search = OrderSearch(relaxed, self._level, self._replay, self._waiting.block_together)
+        if search.order is not None or self._has_other_reference(relaxed):
+            self._subject.assumptions |= assumptions
+            return None
+        for dead_end in search.dead_ends:
+            require_deterministic(dead_end, self._subject.run_sequentially(self._program, dead_end))
+        if search.has_missed_rendezvous:
+            text = "If each of the blocked calls begins only when the previous one waits, one of them ends."
+            return self._build_violation(operations, [text])
+        return self._build_violation(operations, format_sequential_results(search.dead_ends))
+
+    def _has_other_reference(self, operations: Sequence[CallRecord]) -> bool:
+        """Return whether the object's own work or waiting calls explain the results, or may do so."""
+        subject, level = self._subject, self._level
+        if subject.own_work.total():
+            for only_delays in (True, False):  # delays alone explain most results, and are far fewer
+                self._remaining_variants = _MAX_VARIANTS
+                replay = partial(self._replay_variants, only_delays=only_delays)
+                if OrderSearch(operations, level, replay).order is not None:
+                    return True
+            if self._remaining_variants < 0:
+                self.undecided += 1
+                return True
+        if subject.has_waited or any(call.was_cancelled or call.completed is None for call in operations):
+            try:
+                return self._waiting.explains(operations)
+            except SearchLimitError:
+                self.undecided += 1
+                return True
+        return False
+
+    def _replay(self, order: Order, remaining: Order) -> Sequence[CallRecord]:
+        """Replay an order in which the object's own work settles before each call."""
+        if (key := _get_key(order)) not in self._replays:
+            replayed = self._subject.run_sequentially(self._program, [*order, *remaining])
+            for length in range(1, len(replayed) + 1):
+                self._replays[_get_key(replayed[:length])] = replayed[:length]
+            self._replays.setdefault(key, replayed)  # the key is longer if a call blocks forever
+        return self._replays[key]
+
+    def _replay_variants(self, order: Order, _: Order, *, only_delays: bool) -> Sequence[CallRecord]:
+        """Return a replay that gives the results of `order`, if any progress of the own work leads to one."""
+        key = _get_key(order)
+        pending, seen = [(), self._last_matches.get(key[:-1], ())], set[Schedule]()
+        while pending:  # depth first, starting with the schedule that fitted the shorter order
+            if (schedule := pending.pop()) in seen:
+                continue
+            seen.add(schedule)
+            if (key, schedule) not in self._variants:
+                self._remaining_variants -= 1
+                if self._remaining_variants < 0:
+                    return ()
+                choices = Choices(schedule)
+                calls = self._subject.run_sequentially(self._program, order, choices)
+                self._variants[key, schedule] = choices, calls
+            choices, replayed = self._variants[key, schedule]
+            if reproduces(replayed, order):
+                self._last_matches[key] = schedule
+                return replayed
+            # a choice after the first differing result cannot change that
+            differing = (
+                call for n, call in enumerate(replayed, 1) if not reproduces(replayed[:n], order[:n])
+            )
+            limit = next((call.choice_count for call in differing if call.completed is not None), inf)
+            for longer in choices.extend_schedule():
+                index, option = longer[-1]  # the last option of a pause ends it
+                if index < limit and (not only_delays or option == choices.option_counts[index] - 1):
+                    pending.append(longer)
+        return ()
+
+
+def _get_key(order: Order) -> _OrderKey:
+    return tuple(call.replay_key for call in order)
+
+
+def require_deterministic(original: Sequence[CallRecord], repeated: Sequence[CallRecord]) -> None:
+    """Raise NondeterminismError if repeating the same calls gave different results.
+
+    Raise VolatileFieldsFound instead if they differ in fields that need not be compared.
+    """
+    outcomes = [[operation.outcome for operation in run] for run in (original, repeated)]
+    if not are_equivalent(*outcomes):
+        if volatile := set().union(*map(find_volatile_fields, *outcomes)):
+            raise VolatileFieldsFound(*volatile)
+        differences = (
+            index
+            for index in range(min(map(len, outcomes)))
+            if not are_equivalent(*(run[: index + 1] for run in outcomes))
+        )
+        position = next(differences, -1)
+        first, second = original[position], repeated[position]
+        raise NondeterminismError(
+            first.call[0],
+            f"{first}, but {second.outcome_text or 'blocks forever'} when repeated: "
+            "the object is not deterministic. "
+            "Create all state inside the test (a fixture is shared by all runs), leave the method out with "
+            "exclude=, or define the allowed results with `spec`",
+        )
+
+
+def _build_verification(
+    subject: Subject, operations: Sequence[CallRecord], level: Criterion, explanation: Sequence[str]
+) -> Verification:
+    """Return a violation in the form of a result of `verify`."""
+    name = level.value.replace(" ", "-")
+    anomaly = Anomaly(
+        name=f"not {level.value}",
+        everyday="no sequential order matches the results",
+        witness=Witness(
+            operations=tuple(range(len(operations))),
+            sentence="no sequential order of the calls gives these results",
+            details=("\n".join(explanation),),
+        ),
+    )
+    level_result = LevelResult(
+        level=name,
+        verdict=Verdict.VIOLATED,
+        covered=f"{len(operations)} operations",
+        algorithm="all sequential orders, replayed on the object",
+        anomalies=(anomaly,),
+    )
+    instance = subject.create_instance()
+    records = [_to_history_record(instance, operation, timed=True)[0] for operation in operations]
+    for operation, record in zip(operations, records, strict=True):
+        if operation.error is not None:
+            record |= {"return": operation.completed, "result": type(operation.error).__name__}
+        record["f"] = {ENTER: "with", EXIT: "end of with"}.get(record["f"], record["f"])
+    class_name = type(instance).__name__
+    history = replace(to_history(records), name=class_name)
+    return Verification(
+        history=history, datatype=class_name, requested_levels=(name,), level_results=(level_result,)
+    )
+
+
+def add_detail(verification: Verification, text: str) -> Verification:
+    """Return a verification whose witnesses show one more text."""
+
+    def extend(anomaly: Anomaly) -> Anomaly:
+        return replace(anomaly, witness=replace(anomaly.witness, details=(*anomaly.witness.details, text)))
+
+    results = (
+        replace(one, anomalies=tuple(map(extend, one.anomalies))) for one in verification.level_results
+    )
+    return replace(verification, level_results=tuple(results))
+
+
+def create_specification_oracle(
+    instance: Any, specification: Specification | str, level: Criterion
+) -> Oracle:
+    """Return an oracle that checks against a specification, whose functions are the object's methods."""
+    consistency = "sequentially-consistent" if level is Criterion.SEQUENTIALLY_CONSISTENT else "linearizable"
+    cache: dict[str, Violation | None] = {}
+
+    def check(operations: Sequence[CallRecord]) -> Violation | None:
+        converted = [
+            _to_history_record(instance, operation, timed=level is not Criterion.SERIALIZABLE)
+            for operation in operations
+        ]
+        if (key := repr(converted)) not in cache:
+            history = to_history([record for record, _ in converted])
+            details = {row: converted[line - 1][1] for row, line in enumerate(history.line.tolist())}
+            history = with_watched(history, {row: call for row, call in details.items() if call.arguments})
+            result = verify(history, model=specification, consistency=[consistency], allow_vacuous=True)
+            if result.verdict is Verdict.UNDECIDED:
+                raise DscheckError(str(result))
+            cache[key] = None if result else Violation(str(result), lambda: result)
+        return cache[key]
+
+    return check
+
+
+def _to_history_record(
+    instance: Any, operation: CallRecord, *, timed: bool
+) -> tuple[dict[str, Any], WatchedCall]:
+    """Convert an operation to the input format of `verify`, and its options. Unless `timed`, all overlap.
+
+    A call that raised LookupError counts as returning nothing, and so does a read whose exception is named
+    like "not found". A call that raised anything else, was cancelled or blocks forever is indeterminate.
+    """
+    name, arguments, keywords = split_call(operation.call)
+    argument, key, details = None, None, WatchedCall()
+    if name.endswith(SETTER):
+        argument = arguments[0]
+    elif arguments or keywords:
+        argument, key, _, details = Parameters(attrgetter(name)(instance), name).split(arguments, keywords)
+    client = f"client {operation.client + 1}"
+    record = {
+        "process": client if timed else f"{client}, call {operation.index + 1}",
+        "f": name,
+        "argument": _to_storable(argument),
+        "key": _to_storable(key),
+        "call": operation.invoked if timed else 0,
+    }
+    is_absent = is_named_like_a_read(name) and is_not_found_error(type(operation.error).__name__.lower())
+    is_determinate = operation.error is None or isinstance(operation.error, LookupError) or is_absent
+    if operation.completed is not None and not operation.was_cancelled and is_determinate:
+        record |= {"return": operation.completed if timed else 1, "result": _to_storable(operation.result)}
+    return record, details
+
+
+def _to_storable(value: Any) -> Any:
+    """Return the value, or its repr if a history cannot store it."""
+    try:
+        snapshot_json(value)
+    except Exception:  # reading it may run any code
+        return repr(value)
+    return value
+
+
+_MAX_ORDERS: Final = 50
+
+
+def find_error_of_race(
+    subject: Subject, program: Program, level: Criterion, operations: RecordedCalls
+) -> BaseException | None:
+    """Return an exception that ended a thread or task of the object, if no sequential run has its like."""
+    for error in operations.own_errors:
+        for order in islice(_iter_orders(operations, level), _MAX_ORDERS):
+            if type(error) in subject.sequential_errors:
+                break
+            subject.collect_errors(program, order)
+        if type(error) not in subject.sequential_errors:
+            return error
+    return None
+
+
+def _iter_orders(calls: Sequence[CallRecord], level: Criterion) -> Iterator[Order]:
+    if not calls:
+        yield ()
+    for call in calls:
+        others = [other for other in calls if other is not call]
+        if not any(level.must_precede(other, call) for other in others):
+            yield from ((call, *rest) for rest in _iter_orders(others, level))

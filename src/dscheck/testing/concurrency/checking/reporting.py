@@ -1,0 +1,188 @@
+"""Failure reports: each client's results, the interleaving that caused them, and the sequential results."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import chain, groupby
+from pathlib import Path
+from typing import Final, TypeVar
+
+from dscheck.common.user_frames import last_user_frame
+from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.objects.operations import CallRecord, Keywords, Program
+from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
+
+_T = TypeVar("_T")
+
+_MAX_LINES_PER_SLICE: Final = 10
+"""If a client runs more lines without a context switch, only the first and last few are shown."""
+_MAX_SLICES: Final = 24
+_MAX_REPEATS: Final = 10
+"""Further repetitions of an access by one line of one client, as in a spin loop, may be abridged."""
+_MAX_ORDERS_SHOWN: Final = 4
+
+
+def format_report(
+    name: str,
+    level: Criterion,
+    program: Program,
+    operations: Sequence[CallRecord],
+    interleaving: str,
+    explanation: str,
+) -> str:
+    """Return the complete failure report.
+
+    Args:
+        name: The name of the object's class.
+        level: The criterion that was violated.
+        program: The program that failed.
+        operations: The calls that were made, with their results.
+        interleaving: The result of `format_interleaving`.
+        explanation: The oracle's explanation of the violation.
+    """
+    parts = [
+        [f"{name} is not {level.value}: no sequential order of the calls gives these results."],
+        _format_clients(operations),
+        [
+            "",
+            interleaving,
+            "",
+            explanation,
+            "",
+            "To run this program first every time, add this decorator to the test:",
+        ],
+        [f"    @example({', '.join(_format_argument(list(calls)) for calls in program)})"],
+    ]
+    return "\n".join(chain.from_iterable(parts))
+
+
+def _format_argument(value: object) -> str:
+    """Return Python code for a value. What has none becomes `...`, for the user to fill in."""
+    if isinstance(value, Keywords):
+        return f"Keywords({', '.join(f'{name}={_format_argument(item)}' for name, item in value.items())})"
+    with suppress(SyntaxError, ValueError):
+        ast.parse(text := repr(value), mode="eval")
+        return text
+    if isinstance(value, list | tuple):
+        items = ", ".join(map(_format_argument, value))
+        return f"[{items}]" if isinstance(value, list) else f"({items}{',' if len(value) == 1 else ''})"
+    return "..."
+
+
+def format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> list[str]:
+    """Return lines that show the results of the sequential orders that were tried."""
+    orders = list(
+        dict.fromkeys(", then ".join(map(_format_operation, operations)) for operations in dead_ends)
+    )
+    omitted = [f"    and {len(orders) - _MAX_ORDERS_SHOWN} more"] if len(orders) > _MAX_ORDERS_SHOWN else []
+    return ["Sequential orders give:", *(f"    {order}" for order in orders[:_MAX_ORDERS_SHOWN]), *omitted]
+
+
+def _format_operation(operation: CallRecord) -> str:
+    return str(operation) if operation.outcome_text else f"{operation} blocks forever"
+
+
+def _format_clients(operations: Sequence[CallRecord]) -> Iterator[str]:
+    in_order = sorted(operations, key=lambda call: (call.client, call.invoked))
+    for client, calls in groupby(in_order, key=lambda call: call.client):
+        for number, operation in enumerate(calls):
+            yield f"    {f'client {client + 1}' if number == 0 else '':10}{_format_operation(operation)}"
+            if operation.error is not None and (frame := last_user_frame(operation.error)):
+                yield f"    {'':14}at {_shorten_path(frame.filename)}:{frame.lineno}, in {frame.name}"
+
+
+def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
+    """Return the executed source lines, grouped by context switch."""
+    shown = _select_accesses(lines)
+    slices = [list(group) for _, group in groupby(shown, key=lambda line: line.actor)]
+    rows: list[tuple[str, str, str]] = []
+    last_lines: dict[str, ExecutedLine] = {}
+    for time_slice in _abridge_slices(slices):
+        if isinstance(time_slice, int):
+            rows.append(("", f"... {time_slice} context switches", ""))
+            continue
+        actor = time_slice[0].actor
+        is_resumed = time_slice[0][:3] == last_lines.get(actor, ())[:3]
+        last_lines[actor] = time_slice[-1]
+        for position, line in enumerate(_abridge_lines(time_slice)):
+            if isinstance(line, int):
+                rows.append(("", f"... {line} lines", ""))
+                continue
+            if line.mark:
+                rows.append(("" if position else actor, f"-- {line.mark}", ""))
+                continue
+            note = (
+                "  (cancelled here)"
+                if line.is_cancellation
+                else "  (resumed)" * (is_resumed and not position)
+            )
+            if line.accesses:
+                note += f"  ({', '.join(_format_access(*one) for one in line.accesses)})"
+            source = linecache.getline(line.file, line.number).strip()
+            rows.append(
+                ("" if position else actor, f"{_shorten_path(line.file)}:{line.number}", source + note)
+            )
+    width = max((len(place) for _, place, source in rows if source), default=0)
+    return "\n".join(
+        ["Interleaving:", *(f"    {a:10}{place:{width}}  {text}".rstrip() for a, place, text in rows)]
+    )
+
+
+def _select_accesses(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine]:
+    """Yield the lines that have a source, each with only its conflicting accesses."""
+    conflicts, repeats = _find_conflicts(lines), Counter[ExecutedLine]()
+    for line in lines:
+        if line.file.startswith("<") and not linecache.getline(line.file, line.number):
+            continue
+        repeats[line] += 1
+        accesses = dict.fromkeys(one for one in line.accesses if one[0] in conflicts)
+        yield line._replace(accesses=tuple(accesses) if repeats[line] <= _MAX_REPEATS else ())
+
+
+def _find_conflicts(lines: Sequence[ExecutedLine]) -> set[str]:
+    """Return the names that one actor writes, and another reads or writes."""
+    actors: dict[str, set[str]] = {}
+    for line in lines:
+        for name, _ in line.accesses:
+            actors.setdefault(name, set()).add(line.actor)
+    return {name for line in lines for name, is_write in line.accesses if is_write and len(actors[name]) > 1}
+
+
+def _format_access(name: str, is_write: bool) -> str:
+    return f"{'writes' if is_write else 'reads'} {name}"
+
+
+def _abridge_slices(slices: Sequence[list[ExecutedLine]]) -> Iterator[list[ExecutedLine] | int]:
+    """Abridge the time slices, but keep those with a conflicting access."""
+    for is_kept, group in groupby(slices, key=lambda lines: any(line.accesses for line in lines)):
+        part = list(group)
+        yield from part if is_kept else _abridge(part, _MAX_SLICES)
+
+
+def _abridge_lines(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine | int]:
+    """Abridge the lines of a time slice, but keep every cancellation, conflicting access and mark."""
+    for is_kept, group in groupby(
+        lines, key=lambda line: bool(line.is_cancellation or line.accesses or line.mark)
+    ):
+        part = list(group)
+        yield from part if is_kept else _abridge(part, _MAX_LINES_PER_SLICE)
+
+
+def _abridge(items: Sequence[_T], limit: int) -> list[_T | int]:
+    """Return the items. If there are too many, the middle ones are replaced by their number."""
+    if len(items) <= limit + 1:
+        return list(items)
+    return [*items[: limit // 2], len(items) - limit, *items[-(limit // 2) :]]
+
+
+def _shorten_path(file: str) -> str:
+    """Return the path of a file from its top-level package on."""
+    parts = Path(file).parts
+    start = len(parts) - 1
+    while start > 0 and Path(*parts[:start], "__init__.py").exists():
+        start -= 1
+    return "/".join(parts[start:])

@@ -1,0 +1,388 @@
+"""The search for a reference run in which calls wait for one another.
+
+A reference run shows which results are correct. Usually it makes one whole call at a time, but that cannot
+reproduce calls that wait for each other, as at a barrier. Here a call may be *parked* while others run.
+
+A call that waits has two steps: it registers, and later ends or is cancelled, as in a dual data structure. In
+a reference run, a call is parked only where it cannot go on without another call. So a sleep, or a mutex that
+another running call holds, never splits it. A call that was cancelled may be parked at any `await`.
+
+Such runs also reproduce real bugs, such as a condition that is not checked again after a wait. So each split
+needs one of these reasons:
+
+* An overlapping call has a different result without the registration, such as a count of the waiters.
+* The call was woken by an event that it would have missed, had it begun just afterwards.
+* Another call cancelled its work. See `cancelling_calls`.
+
+A call that blocks forever must also block if it begins after all the others, or else its wake-up was lost.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from enum import Enum, auto
+from functools import partial
+from itertools import permutations
+from math import inf
+from typing import Final, NamedTuple
+
+from dscheck.testing.concurrency.checking.cancelling_calls import has_raised_cancellation
+from dscheck.testing.concurrency.checking.linearization import Criterion
+from dscheck.testing.concurrency.execution import ProgramRun, Subject
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program, are_equivalent
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+
+CallId = tuple[int, int, str]
+
+
+def identify(call: CallRecord) -> CallId:
+    """Return what a call has in common with its replays."""
+    return call.client, call.index, call.call[0]
+
+
+class Move(Enum):
+    """How far a step takes a call. The first step of a call also starts it."""
+
+    RUN = auto()
+    """Until it ends, or cannot go on without another call or a timeout."""
+    EXPIRE = auto()
+    """Until it ends, with its timeouts expiring."""
+    SUSPEND = auto()
+    """Until its task next suspends, even for a sleep."""
+    CANCEL = auto()
+    """Its task is cancelled, and reacts in a later step."""
+
+
+class Step(NamedTuple):
+    """A part of a call, during which no other call runs."""
+
+    call: CallRecord
+    move: Move
+
+
+class Progress(NamedTuple):
+    """The state of the calls after some steps."""
+
+    ended: dict[CallId, CallRecord]
+    woken: frozenset[CallId]
+    """The parked calls whose wait is over."""
+
+
+def replay_steps(subject: Subject, program: Program, steps: Sequence[Step]) -> list[Progress]:
+    """Return the progress after each step. The list stops at a step that is impossible or never ends."""
+    run = _StepwiseRun(subject, program)
+    with run.activate():
+        run.take_steps(steps)
+    return run.progress
+
+
+class _StepwiseRun(ProgramRun):
+    """A sequential run in which a parked call does not run, even if it is woken, until its next step."""
+
+    def __init__(self, subject: Subject, program: Program) -> None:
+        super().__init__(subject, program)
+        self.progress: list[Progress] = []
+        self._started: list[CallId] = []
+        self._parked: dict[int, CallId] = {}
+        """By client."""
+        self._awaiting_cancellation: set[CallId] = set()
+        """The calls whose work another call will cancel, so that it must not finish before."""
+
+    def take_steps(self, steps: Sequence[Step]) -> None:
+        self.scheduler.is_sequential = True
+        first_steps: dict[CallId, CallRecord] = {}
+        for step in steps:
+            first_steps.setdefault(identify(step.call), step.call)
+        self._start_replay(list(first_steps.values()))
+        for call, move in steps:
+            is_new = identify(call) not in self._started
+            if is_new and call.client in self._parked:
+                return
+            if is_new or self._parked.get(call.client) == identify(call):
+                self._take_step(call, move, is_new=is_new)
+            ended = {identify(one): one for one in self.operations if one.completed is not None}
+            woken = frozenset(one for client, one in self._parked.items() if self._is_woken(client))
+            self.progress.append(Progress(ended, woken))
+
+    def _take_step(self, call: CallRecord, move: Move, *, is_new: bool) -> None:
+        client, scheduler, loop = call.client, self.scheduler, self._loop
+        if move is Move.CANCEL:
+            self._cancel(client)
+            return
+        scheduler.clock.note_progress()
+        if self._awaiting_cancellation.isdisjoint(self._parked.values()):
+            time = call.start_time if is_new else scheduler.clock.now
+            scheduler.pause(time, loop.list_steps if loop else lambda _: ())
+        if move is Move.SUSPEND and has_raised_cancellation(call):
+            self._awaiting_cancellation.add(identify(call))
+        finished = self._finished
+        self._parked.pop(client, None)
+        self._hold_parked()
+        if is_new:
+            self._started.append(identify(call))
+            self._give_turn(len(self._started) - 1)
+        if move is not Move.SUSPEND:
+            self._run_until(
+                lambda: self._finished > finished or (move is Move.RUN and self._is_stuck(client))
+            )
+        elif loop and not is_new:
+            wake_ups = partial(loop.list_wake_ups, self._calling_tasks[client])
+            loop.run_until(lambda: bool(wake_ups()))
+            loop.run_handle(wake_ups()[0])
+        if self._finished == finished:
+            self._parked[client] = identify(call)
+            self._hold_parked()
+
+    def _hold_parked(self) -> None:
+        self.scheduler.held_actors = {f"client {client + 1}" for client in self._parked}
+        if self._loop and self._subject.are_tasks:
+            self._loop.held_tasks = [self._calling_tasks[client] for client in self._parked]
+
+    def _is_woken(self, client: int) -> bool:
+        if self._loop and self._subject.are_tasks:
+            return bool(self._loop.list_wake_ups(self._calling_tasks[client]))
+        threads = (one for one in self.scheduler.threads if one.actor == f"client {client + 1}")
+        return any(_can_run(one) for one in threads if one is not self.scheduler.main)
+
+    def _is_stuck(self, client: int) -> bool:
+        """Return whether no thread or task can run, and no sleep ends before a timeout of the client."""
+        scheduler, loop = self.scheduler, self._loop
+        threads = [
+            one
+            for one in scheduler.threads
+            if one is not scheduler.main and not one.has_ended and one.actor not in scheduler.held_actors
+        ]
+        if any(map(_can_run, threads)) or (loop and loop.has_ready_handles()):
+            return False
+        timers = [(one.wake_time, not one.is_own and not one.is_asleep) for one in threads]
+        if loop:
+            timers += loop.list_timers()
+        wake_time, is_timeout = min(timers, default=(inf, True))
+        if is_timeout or wake_time == inf:
+            return True
+        is_asleep = any(one.is_asleep and one.actor == f"client {client + 1}" for one in threads)
+        return not is_asleep and scheduler.clock.idle_timers >= scheduler.clock.patience  # periodic own work
+
+
+def _can_run(thread: ScheduledThread) -> bool:
+    return not thread.has_ended and (thread.is_ready is None or thread.is_ready())
+
+
+_MAX_REPLAYS: Final = 1_000
+"""The limit of new replays for the results of one run."""
+_MAX_STEPS_PER_CALL: Final = 6
+
+Steps = tuple[Step, ...]
+
+
+class SearchLimitError(Exception):
+    """There are too many reference runs to try them all."""
+
+
+class WaitingSearch:
+    """A backtracking search over the steps of calls. It keeps the replays of one program."""
+
+    def __init__(self, subject: Subject, program: Program, level: Criterion) -> None:
+        self._subject, self._program, self._level = subject, program, level
+        self._replays: dict[tuple[object, ...], list[Progress]] = {}
+        self._operations: Sequence[CallRecord] = ()
+        self._remaining_replays = 0
+
+    def explains(self, operations: Sequence[CallRecord]) -> bool:
+        """Return whether a reference run gives these results. Raises SearchLimitError if that is unknown."""
+        self._operations, self._remaining_replays = operations, _MAX_REPLAYS
+        return self._search((), Progress({}, frozenset()))
+
+    def block_together(self, order: Sequence[CallRecord], blocked: Sequence[CallRecord]) -> bool:
+        """Return whether calls that each block after `order` may also all block, unlike at a barrier."""
+        if self._subject.own_work.total() or any(call.was_cancelled for call in order):
+            return True  # one replay does not show all that may happen
+        before = [Step(call, Move.EXPIRE) for call in order]
+        for calls in permutations(blocked):
+            self._remaining_replays = _MAX_REPLAYS
+            steps = (*before, *(Step(call, Move.RUN) for call in calls))
+            replayed = self._replay(steps)
+            if len(replayed) < len(steps):
+                return True
+            resumed = (Step(call, Move.RUN) for call in calls if identify(call) in replayed[-1].woken)
+            if self._replay((*steps, *resumed))[-1].ended.keys().isdisjoint(map(identify, calls)):
+                return True
+        return False
+
+    def _search(self, steps: Steps, progress: Progress) -> bool:
+        if self._is_complete(steps, progress) and self._is_justified(steps, progress):
+            return True
+        for step in sorted(self._list_next_steps(steps, progress), key=lambda one: _rank(steps, one)):
+            longer = (*steps, step)
+            replayed = self._replay(longer)
+            if (
+                len(replayed) == len(longer)
+                and self._matches(replayed[-1])
+                and self._search(longer, replayed[-1])
+            ):
+                return True
+        return False
+
+    def _replay(self, steps: Steps) -> list[Progress]:
+        key = tuple((step.call.replay_key, step.move, has_raised_cancellation(step.call)) for step in steps)
+        if key not in self._replays:
+            self._remaining_replays -= 1
+            if self._remaining_replays < 0:
+                raise SearchLimitError
+            self._replays[key] = replay_steps(self._subject, self._program, steps)
+        return self._replays[key]
+
+    def _matches(self, progress: Progress, calls: Sequence[CallRecord] | None = None) -> bool:
+        """Return whether those of the calls that have ended have their original results."""
+        candidates = self._operations if calls is None else calls
+        ended = [call for call in candidates if identify(call) in progress.ended and not call.was_cancelled]
+        replayed = [progress.ended[identify(call)] for call in ended]
+        return all(call.completed is not None for call in ended) and are_equivalent(
+            [call.outcome for call in replayed], [call.outcome for call in ended]
+        )
+
+    def _list_next_steps(self, steps: Steps, progress: Progress) -> Iterator[Step]:
+        for call in self._operations:
+            if identify(call) in progress.ended:
+                continue
+            own = [steps[position] for position in _find_positions(steps, call)]
+            if not own and self._may_start(call, steps, progress):
+                times = {time for one in self._operations for time in (one.start_time, one.end_time)}
+                for time in sorted(times):
+                    if call.start_time <= time <= max(call.start_time, call.end_time):
+                        yield Step(replace(call, start_time=time), Move.RUN)
+                if call.was_cancelled:
+                    yield Step(call, Move.SUSPEND)
+            elif own and len(own) < _MAX_STEPS_PER_CALL:
+                is_woken = identify(call) in progress.woken
+                moves = _list_moves(call, [step.move for step in own], is_woken)
+                if call.was_cancelled and has_raised_cancellation(call):  # another call cancels it
+                    moves = (
+                        [Move.EXPIRE, Move.SUSPEND] if is_woken and self._subject.are_tasks else [Move.EXPIRE]
+                    )
+                yield from (Step(own[0].call, move) for move in moves)
+
+    def _may_start(self, call: CallRecord, steps: Steps, progress: Progress) -> bool:
+        for other in self._operations:
+            is_started = bool(_find_positions(steps, other))
+            if (
+                other is call
+                or (identify(other) in progress.ended)
+                or (other.was_cancelled and not is_started)
+            ):
+                continue
+            if (is_started and other.client == call.client) or self._precedes(other, call):
+                return False
+        return True
+
+    def _precedes(self, first: CallRecord, second: CallRecord) -> bool:
+        """Like `must_precede`, but a cancelled call that is parked ends when it really did."""
+        return self._level.must_precede(
+            replace(first, was_cancelled=False) if first.was_cancelled else first, second
+        )
+
+    def _is_complete(self, steps: Steps, progress: Progress) -> bool:
+        return all(
+            (identify(call) in progress.ended or call.completed is None)
+            if _find_positions(steps, call)
+            else call.was_cancelled
+            for call in self._operations
+        )
+
+    def _is_justified(self, steps: Steps, progress: Progress) -> bool:
+        for call in self._operations:
+            positions = _find_positions(steps, call)
+            if call.completed is None:
+                if not self._blocks_forever(steps, progress, call):
+                    return False
+            elif positions and _is_cancelled_by_a_call(steps, progress, call):
+                continue
+            elif positions and positions[-1] - positions[0] >= len(positions):  # others ran in between
+                if not self._is_noticed(steps, call) and not self._is_woken_by_event(steps, call):
+                    return False
+            elif any(steps[position].move is Move.CANCEL for position in positions):
+                return False  # what a cancellation leaves behind is not a reference
+        return True
+
+    def _blocks_forever(self, steps: Steps, progress: Progress, call: CallRecord) -> bool:
+        """Return whether a parked call cannot end, and could not if it began after all the others."""
+        last = Step(call, Move.EXPIRE)
+        if len(self._replay((*steps, last))) > len(steps):
+            return False
+        moved = (*_remove(steps, call), last)
+        replayed = self._replay(moved)
+        if len(replayed) < len(moved) or not {identify(call), *progress.ended} <= replayed[-1].ended.keys():
+            return True
+        # it may be refused at the end only because its registration had changed what the others did
+        others = [other for other in self._operations if other.completed is not None]
+        return replayed[-1].ended[identify(call)].error is not None and not self._matches(
+            replayed[-1], others
+        )
+
+    def _is_noticed(self, steps: Steps, call: CallRecord) -> bool:
+        """Return whether another call, which ended while this one was parked, depends on its registration."""
+        positions, original = _find_positions(steps, call), self._replay(steps)
+        witnesses = [
+            other
+            for other in self._operations
+            if identify(other) in original[positions[-1] - 1].ended
+            and identify(other) not in original[positions[0]].ended
+            and not other.was_cancelled
+        ]
+        if not witnesses or any(self._precedes(call, other) for other in witnesses):
+            return False
+        without = _remove(steps[: positions[-1]], call)
+        replayed = self._replay(without)
+        return (
+            len(replayed) < len(without)
+            or any(identify(other) not in replayed[-1].ended for other in witnesses)
+            or not self._matches(replayed[-1], witnesses)
+        )
+
+    def _is_woken_by_event(self, steps: Steps, call: CallRecord) -> bool:
+        """Return whether the call would wait if it began just after the step that woke it."""
+        positions, original = _find_positions(steps, call), self._replay(steps)
+        waits = range(positions[-2], positions[-1])
+        waker = next((position for position in waits if identify(call) in original[position].woken), None)
+        if waker is None or call.was_cancelled:
+            return False
+        late = (*_remove(steps[: waker + 1], call), Step(call, Move.RUN))
+        replayed = self._replay(late)
+        return len(replayed) < len(late) or identify(call) not in replayed[-1].ended
+
+
+def _is_cancelled_by_a_call(steps: Steps, progress: Progress, call: CallRecord) -> bool:
+    """Return whether another call cancels this one in the reference run, as it did originally."""
+    records = (call, progress.ended[identify(call)])
+    has_scheduled_cancellation = any(step.move is Move.CANCEL for step in steps)
+    return (
+        call.was_cancelled and all(map(has_raised_cancellation, records)) and not has_scheduled_cancellation
+    )
+
+
+def _list_moves(call: CallRecord, earlier: Sequence[Move], is_woken: bool) -> list[Move]:
+    """Return the ways in which a parked call may go on."""
+    if not call.was_cancelled:
+        if is_woken:
+            return [Move.RUN]
+        return [] if call.completed is None else [Move.EXPIRE]
+    if Move.CANCEL in earlier:
+        return [Move.RUN] if is_woken else []
+    return [Move.CANCEL, Move.SUSPEND] if is_woken else [Move.CANCEL]
+
+
+def _rank(steps: Steps, step: Step) -> float:
+    """Return the time of the event that a step stands for, so that the original order is tried first."""
+    if not _find_positions(steps, step.call):
+        return step.call.invoked
+    return inf if step.call.completed is None else step.call.completed
+
+
+def _find_positions(steps: Steps, call: CallRecord) -> list[int]:
+    wanted = identify(call)
+    return [position for position, step in enumerate(steps) if identify(step.call) == wanted]
+
+
+def _remove(steps: Steps, call: CallRecord) -> Steps:
+    return tuple(step for step in steps if identify(step.call) != identify(call))

@@ -1,0 +1,252 @@
+"""The members of an object that clients can use: methods, properties, operators and context managers."""
+
+from __future__ import annotations
+
+import asyncio
+import dis
+import inspect
+import re
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cached_property, partial, partialmethod, singledispatchmethod
+from itertools import pairwise
+from types import MethodType
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.meanings import list_names
+from dscheck.testing.concurrency.objects.introspection import get_attributes
+from dscheck.testing.concurrency.objects.operations import AWAIT, ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
+
+_OPERATORS: Final = (
+    "__getitem__",
+    "__setitem__",
+    "__delitem__",
+    "__contains__",
+    "__len__",
+    "__call__",
+    "__next__",
+    "__int__",
+    "__float__",
+)
+_DISCLAIMER: Final = re.compile(r"not thread.?safe|unsafe|caller must|must hold|not synchroni", re.IGNORECASE)
+_CONSUMING_NAMES: Final = list_names(lambda one: one.takes_element) | {"get", "popitem", "wait", "recv"}
+"""An `__iter__` that uses one of these may remove items or wait, and is then not one operation."""
+_RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
+_STANDARD_METHODS: Final = (
+    ((threading.Condition, asyncio.Condition), ("acquire", "release", "locked")),
+    ((asyncio.Future,), ("set_result", "cancel", "cancelled", "done", "result", "exception")),
+)
+"""The methods of synchronisation classes that are instance attributes, or are written in C."""
+
+
+class Member(NamedTuple):
+    """Something that a client can call or read."""
+
+    function: Callable[..., Any] | None
+    """The bound method, or None if the member takes no arguments and is not called."""
+    is_async: bool = False
+    """Whether its definition shows that it needs an event loop."""
+    is_implicit: bool = False
+    """Whether it is an iteration, in-place operator or setter that `methods` does not name."""
+
+
+def find_members(
+    instance: Any, methods: Sequence[str] = (), exclude: Sequence[str] = (), *, is_awaited: bool = False
+) -> dict[str, Member]:
+    """Return the members to use, by name.
+
+    Args:
+        instance: A sample of the object under test.
+        methods: The methods and attributes to use. The default is all public methods and properties, plus the
+            public attributes if none of those returns a value.
+        exclude: The names to leave out.
+        is_awaited: Whether awaiting the object is a call, and not a part of its creation.
+
+    Raises:
+        DscheckError: If there is nothing to call, or the object lacks one of the names.
+    """
+    public = dict(_iter_public_members(instance))
+    if is_awaited or asyncio.isfuture(instance):
+        public[AWAIT] = _describe(instance, AWAIT)
+    implicit = dict(_iter_implicit_members(instance))
+    public |= {name: one for name, one in implicit.items() if public and name not in methods}
+    title = type(instance).__name__
+    for name in (*methods, *exclude):
+        if name not in public and not has_member(instance, name):
+            raise DscheckError(f"{title} has no {name}; it has {', '.join(public)}")
+    chosen = {name: public.get(name) or _describe(instance, name) for name in methods} or public
+    if not chosen:
+        raise DscheckError(
+            f"{title} has no public methods written in Python, and a call into C is one atomic step: "
+            "test the Python code that uses it, or list the methods to call, as in methods=['get']"
+        )
+    kept = {name: one for name, one in chosen.items() if not {name, name.partition(".")[0]} & set(exclude)}
+    if not kept:
+        raise DscheckError(f"exclude= leaves no method of {title} to call; it has {', '.join(public)}")
+    return kept
+
+
+def has_member(instance: Any, name: str) -> bool:
+    """Return whether a client can use this name, which may have dots."""
+    first = name.partition(".")[0]
+    names = (first, "__aenter__") if name == ENTER else (first,)
+    return any(hasattr(type(instance), one) or hasattr(instance, one) for one in names)
+
+
+def _iter_public_members(instance: Any, *, with_views: bool = True) -> Iterator[tuple[str, Member]]:
+    """Yield the members in definition order, starting with the base classes."""
+    definitions: dict[str, Any] = {}
+    for base in reversed(type(instance).__mro__):
+        if base is not threading.Thread:
+            definitions |= {
+                name: one for name, one in vars(base).items() if name in _OPERATORS or name[0] != "_"
+            }
+    attributes = {name: value for name, value in get_attributes(instance).items() if name[0] != "_"}
+    usable = {name: one for name, one in definitions.items() if _is_method(one) or isinstance(one, property)}
+    usable |= {name: one for name, one in attributes.items() if _is_decorated_function(one)}
+    if inspect.isroutine(instance) or isinstance(instance, partial) or _is_decorated_function(instance):
+        usable["__call__"] = instance
+    for classes, names in _STANDARD_METHODS:
+        if isinstance(instance, classes):
+            usable |= {name: getattr(instance, name) for name in names if hasattr(instance, name)}
+    for name, definition in usable.items():
+        if with_views and isinstance(definition, property) and (view := _find_view(instance, name)):
+            is_async = any(member.is_async for member in view.values())
+            yield from ((f"{name}.{inner}", Member(one.function, is_async)) for inner, one in view.items())
+        elif (member := _describe(instance, name)).function or isinstance(definition, property):
+            yield name, member
+    entries = [getattr(type(instance), name, None) for name in (ENTER, "__aenter__")]
+    if any(map(inspect.isfunction, entries)):
+        yield ENTER, _describe(instance, ENTER)
+    if usable and not any(map(_returns_value, usable.values())):
+        yield from ((name, Member(None)) for name, value in attributes.items() if not callable(value))
+
+
+def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
+    """Yield the iteration, in-place operators and setters that the object's class itself offers."""
+    cls = type(instance)
+    for name, definition in vars(cls).items():
+        is_setter = isinstance(definition, property) and name[0] != "_"
+        function = definition.fset if is_setter else definition
+        if not inspect.isfunction(function) or _DISCLAIMER.search(function.__doc__ or ""):
+            continue
+        if not any(one.opname in _RETURNS for one in dis.get_instructions(function)):
+            continue  # it only raises
+        member = Member(MethodType(function, instance), is_implicit=True)
+        if is_setter:
+            yield name + SETTER, member
+        elif name in IN_PLACE_OPERATORS:
+            yield name, member
+        elif name == "__iter__" and not hasattr(cls, "__next__") and _only_reads(function):
+            yield ITERATE, member
+
+
+def _only_reads(iterate: Any) -> bool:
+    """Return whether an `__iter__` shows no sign of removing items, waiting or raising on purpose."""
+    code = getattr(inspect.unwrap(iterate), "__code__", iterate.__code__)
+    return _CONSUMING_NAMES.isdisjoint(code.co_names) and not has_assertions(Member(iterate))
+
+
+def list_unused_members(instance: Any) -> list[str]:
+    """Return the iteration, `await`, in-place operators and setters that are not used by default."""
+    cls = type(instance)
+    operators = IN_PLACE_OPERATORS if hasattr(cls, "__next__") else ("__iter__", *IN_PLACE_OPERATORS)
+    names = [name for name in operators if inspect.isfunction(getattr(cls, name, None))]
+    if hasattr(cls, AWAIT):
+        names.append(AWAIT)
+    for name in dir(cls):
+        definition = inspect.getattr_static(cls, name, None)
+        if isinstance(definition, property) and definition.fset and name[0] != "_":
+            names.append(name + SETTER)
+    used = {"__iter__" if name == ITERATE else name for name, _ in _iter_implicit_members(instance)}
+    return [name for name in names if name not in used]
+
+
+def _find_view(instance: Any, name: str) -> dict[str, Member]:
+    """Return the members of a property's value if that is only another interface of the object."""
+    views = [
+        part
+        for part in get_attributes(instance).values()
+        if (inner := list(get_attributes(part).values())) and all(one is instance for one in inner)
+    ]
+    with suppress(Exception):
+        if views and any((value := getattr(instance, name)) is view for view in views):
+            return dict(_iter_public_members(value, with_views=False))
+    return {}
+
+
+def _describe(instance: Any, name: str) -> Member:
+    if name in (ITERATE, AWAIT):
+        return Member(None, is_async=name == AWAIT)
+    if name.endswith(SETTER):
+        setter = getattr(getattr(type(instance), name.removesuffix(SETTER), None), "fset", None)
+        if setter is None:
+            raise DscheckError(f"{type(instance).__name__} has no {name}: name a property that has a setter")
+        return Member(MethodType(setter, instance))
+    *path, name = name.split(".")
+    for part in path:
+        instance = getattr(instance, part)
+    if name == ENTER:
+        return Member(None, not supports_with(type(instance)))
+    if isinstance(getattr(type(instance), name, None), property | cached_property):
+        return Member(None)
+    is_function = name == "__call__" and (
+        hasattr(instance, "__wrapped__") or not _is_method(type(instance).__call__)
+    )
+    function = None
+    with suppress(Exception):  # a descriptor may run any code
+        function = instance if is_function else getattr(instance, name)
+    if not callable(function):
+        return Member(None)
+    inner = inspect.unwrap(function, stop=_is_async_function)
+    return Member(function, _is_async_function(inner))
+
+
+def _is_async_function(function: Any) -> bool:
+    return inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+
+
+def supports_with(cls: type) -> bool:
+    """Return whether a class supports a plain `with`. Some define `__enter__` only to raise an error."""
+    enter = getattr(cls, "__enter__", None)
+    if not inspect.isfunction(enter) or not hasattr(cls, "__aenter__"):
+        return enter is not None
+    return any(one.opname in _RETURNS for one in dis.get_instructions(enter))
+
+
+def _is_decorated_function(value: Any) -> bool:
+    return callable(value) and not isinstance(value, type) and "__wrapped__" in dir(value)
+
+
+def _is_method(definition: Any) -> bool:
+    """Return whether a class attribute is an instance method in Python, perhaps behind a decorator."""
+    if isinstance(definition, staticmethod | classmethod | type):
+        return False
+    if inspect.isfunction(definition) or isinstance(definition, partialmethod | singledispatchmethod):
+        return True
+    cls = type(definition)
+    binds = hasattr(cls, "__get__") and not hasattr(cls, "__set__") and cls.__module__ != "builtins"
+    return (binds and not isinstance(definition, cached_property)) or _is_decorated_function(definition)
+
+
+def _returns_value(definition: Any) -> bool:
+    """Return whether a member can return or yield anything but None, according to its bytecode."""
+    function = inspect.unwrap(definition) if callable(definition) else definition
+    if not inspect.isfunction(function):
+        return True
+    none_instructions = [("LOAD_CONST", None), ("RETURN_CONST", None)]
+    yields = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+    return yields or any(
+        (current.opname, current.argval) not in none_instructions
+        and (previous.opname, previous.argval) not in none_instructions
+        for previous, current in pairwise(dis.get_instructions(function))
+        if current.opname in _RETURNS
+    )
+
+
+def has_assertions(member: Member) -> bool:
+    """Return whether a member's own code has an `assert` or `raise` statement."""
+    code = getattr(member.function and inspect.unwrap(member.function), "__code__", None)
+    return code is not None and any(one.opname == "RAISE_VARARGS" for one in dis.get_instructions(code))

@@ -1,0 +1,293 @@
+"""Undoes a run's writes to variables of modules, classes and their objects, so each run is a first use."""
+
+from __future__ import annotations
+
+import atexit
+import logging
+import sys
+import threading
+from collections import Counter, OrderedDict, UserDict, UserList, defaultdict, deque
+from collections.abc import Callable, Container, Iterator
+from contextlib import contextmanager, suppress
+from enum import Enum
+from functools import cache, cached_property, partial
+from queue import Queue
+from types import (
+    CellType,
+    FrameType,
+    FunctionType,
+    GetSetDescriptorType,
+    MemberDescriptorType,
+    ModuleType,
+    SimpleNamespace,
+)
+from typing import Any, Final, TypeVar
+from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
+
+from dscheck.testing.concurrency.objects.introspection import get_attributes, is_under_test
+from dscheck.testing.concurrency.objects.operations import Program
+
+_T = TypeVar("_T")
+
+_MISSING: Final = object()
+_BASE_CONTAINERS: Final = (dict, list, set, deque)
+_CONTAINERS: Final = (*_BASE_CONTAINERS, OrderedDict, defaultdict, Counter)
+"""The containers whose first use can be undone."""
+_WRAPPERS: Final = (
+    threading.Event,
+    Queue,
+    WeakSet,
+    WeakKeyDictionary,
+    WeakValueDictionary,
+    UserDict,
+    UserList,
+)
+"""The standard classes whose changes are noticed in their attributes, but not undone."""
+_LRU_CACHE: Final = type(cache(bool))
+"""Its contents cannot be restored, so it is never cleared."""
+_MAX_DEPTH: Final = 2
+"""Attributes are watched up to this many objects away from a variable."""
+_MAX_PROGRAMS: Final = 100
+"""At the end, this many programs are repeated without undoing, and then only those with a new call."""
+_MAX_ITEMS: Final = 1_000
+"""Of a larger container, only the length is watched."""
+_MAX_NESTED_ITEMS: Final = 30
+"""In a larger container, other containers are not watched."""
+
+
+class _Variable:
+    """A variable or attribute that outlives a run, and its value before the run.
+
+    Args:
+        label: Its name in the account.
+        read: Returns its value, or _MISSING.
+        write: Assigns a value, or deletes it for _MISSING.
+    """
+
+    def __init__(self, label: str, read: Callable[[], Any], write: Callable[[Any], None]) -> None:
+        self.label, self._read, self._write = label, read, write
+        self._value: Any = _MISSING
+        self._contents: list[object] | None = None
+        self.save()
+
+    def save(self) -> None:
+        value = self._read()
+        if value is not self._value or self._contents is not None:
+            self._value, self._contents = value, _list_contents(value)
+
+    @property
+    def is_rebound(self) -> bool:
+        return self._read() is not self._value
+
+    @property
+    def is_mutated(self) -> bool:
+        return self._contents is not None and self._contents != _list_contents(self._value)
+
+    @property
+    def is_first_use(self) -> bool:
+        """Whether the only change is that a placeholder such as None or False has got a value."""
+        is_placeholder = any(self._value is one for one in (None, False, _MISSING))
+        return is_placeholder or (type(self._value) in _CONTAINERS and not self._contents)
+
+    def undo(self) -> Callable[[], None]:
+        """Take back a first use, and return the way to restore it."""
+        value, used = self._value, self._read()
+        contents = value.copy() if type(value) in _CONTAINERS else None
+        if contents is not None:
+            value.clear()
+        self._assign(value)
+
+        def redo() -> None:
+            if contents is not None:
+                value.clear()
+                (value.update if isinstance(value, dict | set) else value.extend)(contents)
+            self._assign(used)
+
+        return redo
+
+    def _assign(self, value: Any) -> None:
+        if self._read() is not value:
+            self._write(value)
+
+
+def _bind(owner: Any, name: str, label: str) -> _Variable:
+    """Return a variable of a namespace, a class, a cell or an object with slots, without running its code."""
+    if type(owner) is dict:
+        return _Variable(label, partial(owner.get, name, _MISSING), partial(_write_item, owner, name))
+    write = partial(_write_attribute, owner, name)
+    if issubclass(type(owner), type):
+        return _Variable(label, partial(vars(owner).get, name, _MISSING), write)
+    if type(owner) is CellType:
+        return _Variable(label, partial(_read_cell, owner), write)
+    return _Variable(label, lambda: get_attributes(owner).get(name, _MISSING), write)
+
+
+def _write_item(names: dict[str, Any], name: str, value: Any) -> None:
+    if value is _MISSING:
+        del names[name]
+    else:
+        names[name] = value
+
+
+def _write_attribute(owner: Any, name: str, value: Any) -> None:
+    base: Any = type if issubclass(type(owner), type) else object
+    if value is _MISSING:
+        base.__delattr__(owner, name)
+    else:
+        base.__setattr__(owner, name, value)
+
+
+def _read_cell(cell: CellType) -> Any:
+    with suppress(ValueError):  # it is empty
+        return cell.cell_contents
+    return _MISSING
+
+
+def _iter_attributes(value: Any) -> Iterator[tuple[Any, str, Any]]:
+    """Yield the owner, name and value of an object's attributes, and of those that a first use may add."""
+    definitions = {name: one for base in type(value).__mro__[::-1] for name, one in vars(base).items()}
+    lazy = {
+        name: _MISSING
+        for name, one in definitions.items()
+        if one is None or one is False or type(one) in (cached_property, MemberDescriptorType)
+    }
+    for name, item in (lazy | get_attributes(value)).items():
+        if type(definitions.get(name)) is MemberDescriptorType:
+            yield value, name, item
+        elif type(definitions.get("__dict__")) in (GetSetDescriptorType, MemberDescriptorType):
+            yield object.__getattribute__(value, "__dict__"), name, item
+
+
+def _list_contents(value: Any, depth: int = _MAX_DEPTH) -> list[object] | None:
+    """Return figures that change with a container or the containers in it, or None for another value."""
+    cls = type(value)
+    if cls is _LRU_CACHE:
+        return [value.cache_info().currsize]
+    if issubclass(cls, _WRAPPERS):
+        return _list_contents(vars(value), depth)
+    if not issubclass(cls, _BASE_CONTAINERS):
+        return None
+    base: Any = next(base for base in _BASE_CONTAINERS if issubclass(cls, base))
+    size = base.__len__(value)
+    if size > _MAX_ITEMS or not depth:
+        return [size]
+    items = list(base.__iter__(value))
+    if base is dict:
+        items.extend(dict.values(value))
+    nested = (_list_contents(item, depth - 1) for item in items if size <= _MAX_NESTED_ITEMS)
+    return [*map(id, items), *filter(None, nested)]
+
+
+def _measure_process() -> tuple[int, ...]:
+    """Return figures that show whether a run has imported or registered something, which stays."""
+    handlers = logging._handlerList  # type: ignore[attr-defined]
+    return len(sys.modules), len(sys.path), len(sys.meta_path), len(handlers), atexit._ncallbacks()
+
+
+class ModuleState:
+    """The variables of modules and classes that the code under test names.
+
+    A run's changes are undone all together or not at all, because they may depend on each other.
+    """
+
+    def __init__(self) -> None:
+        self.undone: set[str] = set()
+        """The variables whose first use has been undone."""
+        self.kept: set[str] = set()
+        """The variables whose changes could not be undone."""
+        self._has_finalizers = False
+        """A `__del__` may run long after its run, and rely on what that wrote."""
+        self._last_undo: list[tuple[str, Callable[[], None]]] = []
+        self._variables: dict[tuple[int, str], _Variable] = {}
+        self._programs: dict[bool, dict[str, Program]] = {False: {}, True: {}}
+        """For threads and for tasks, some of the programs whose first uses were undone, by their text."""
+        self._calls: set[str] = set()
+        """The text of each call in those programs."""
+        self._is_undoing = True
+
+    def watch(self, frame: FrameType, written: Container[str]) -> None:
+        """Watch the variables that a function names, before it runs for the first time."""
+        code, names = frame.f_code, frame.f_globals
+        values: list[Any] = [names.get(name) for name in code.co_names]
+        if code.co_argcount:
+            first = frame.f_locals.get(code.co_varnames[0])
+            values += [first, type(first)]
+        classes = {base for value in values if issubclass(type(value), type) for base in value.__mro__}
+        owned = [cls for cls in classes if vars(cls).get("__module__") == names.get("__name__")]
+        self._has_finalizers |= any("__del__" in vars(cls) for cls in owned)
+        for owner in (names, *owned):
+            for name in code.co_names:
+                value = (owner if isinstance(owner, dict) else vars(owner)).get(name, _MISSING)
+                if name in written or value is not _MISSING:
+                    label = name if isinstance(owner, dict) else f"{owner.__name__}.{name}"
+                    self._watch_variable(owner, name, label, value, is_written=name in written)
+
+    def _watch_variable(
+        self, owner: Any, name: str, label: str, value: Any, depth: int = 0, *, is_written: bool = False
+    ) -> None:
+        """Watch a variable unless it holds only code, and under its label those inside its value."""
+        if (id(owner), name) in self._variables or name.startswith("__"):
+            return
+        cls = type(value)
+        is_cache = cls is _LRU_CACHE and type(owner) is dict and is_under_test(value)
+        if is_written or is_cache or not (callable(value) or cls is ModuleType):
+            self._variables[id(owner), name] = _bind(owner, name, label)
+        if depth == _MAX_DEPTH or issubclass(cls, type | ModuleType | Enum):
+            return
+        if cls is FunctionType and is_under_test(value):
+            for cell in value.__closure__ or ():
+                self._watch_variable(cell, "cell_contents", label, _read_cell(cell), depth + 1)
+        elif cls is SimpleNamespace or (is_under_test(cls) and not issubclass(cls, threading.local)):
+            self._has_finalizers |= hasattr(cls, "__del__")
+            for holder, inner, item in _iter_attributes(value):
+                self._watch_variable(holder, inner, label, item, depth + 1)
+
+    def note_program(self, program: Program, are_tasks: bool) -> None:
+        """Keep the program of the latest run for `stop_undoing`, if its first uses were undone."""
+        if self._last_undo:
+            programs = self._programs[are_tasks]
+            calls = {repr(call) for client in program for call in client}
+            if len(programs) < _MAX_PROGRAMS or not calls <= self._calls:
+                programs[repr(program)] = program
+                self._calls |= calls
+
+    def stop_undoing(self) -> dict[bool, list[Program]]:
+        """Keep all later changes. Return the programs that repeat the first uses, by `are_tasks`."""
+        self._is_undoing = False
+        return {are_tasks: list(programs.values()) for are_tasks, programs in self._programs.items()}
+
+    def save(self) -> None:
+        """Take the current values as those to return to."""
+        for variable in self._variables.values():
+            variable.save()
+
+    @contextmanager
+    def isolate(self) -> Iterator[None]:
+        """Undo the first uses in the block, if they are its only changes."""
+        self.save()
+        process, self._last_undo = _measure_process(), []
+        try:
+            yield
+        finally:
+            watched = self._variables.values() if self._is_undoing else ()
+            changed = [one for one in watched if one.is_rebound or one.is_mutated]
+            labels = {one.label for one in changed}
+            is_safe = process == _measure_process() and not labels & self.kept
+            if is_safe and not self._has_finalizers and all(one.is_first_use for one in changed):
+                self.undone |= labels
+                self._last_undo = [(one.label, one.undo()) for one in changed]
+            else:
+                self.kept |= labels
+
+    def run_checked(self, run: Callable[[], _T], are_alike: Callable[[_T, _T], bool]) -> _T:
+        """Return the result of an isolated run. Keep its first uses if they cannot be repeated."""
+        count = len(self.undone)
+        result = run()
+        if len(self.undone) > count:
+            undo, is_repeatable = self._last_undo, False
+            with suppress(Exception):
+                is_repeatable = are_alike(result, run())
+            for label, redo in () if is_repeatable else undo:
+                redo()
+                self.kept.add(label)
+        return result

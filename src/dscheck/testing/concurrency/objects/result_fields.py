@@ -1,0 +1,139 @@
+"""The named fields of results that are not compared exactly.
+
+Two kinds of field may differ between a correct concurrent run and its sequential replay: volatile ones, such
+as a random id, and statistics of waits, since no call waits in a sequential run. The functions here work on
+snapshots, in which a plain value is a pair of its class name and its contents; see `take_snapshot`.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable, Container, Sequence
+from dataclasses import dataclass, replace
+from enum import Enum
+from functools import partial
+from math import inf
+from typing import Any, Final
+
+from dscheck.common.errors import ControlFlow
+from dscheck.testing.concurrency.objects.operations import CallRecord, Field, Opaque, are_equivalent
+
+_NUMBER_CLASSES: Final = ("builtins.int", "builtins.float", "builtins.bool")
+_WAIT_WORDS: Final = frozenset({"waits", "waited", "contended", "contention", "contentions", "stalls"})
+_WAIT_VERBS: Final = frozenset({"wait", "blocked", "queued"})
+"""These name a statistic only together with one of the measures."""
+_MEASURES: Final = frozenset({"count", "total", "time", "seconds", "ms", "ns", "duration", "max"})
+_IN_PROGRESS_WORDS: Final = frozenset({"waiting", "waiters", "pending", "tasks", "flight", "inflight"})
+
+
+class VolatileFieldsFound(ControlFlow):
+    """Restarts the test, because the fields named in the arguments differ between equal runs."""
+
+
+def find_volatile_fields(first: Any, second: Any) -> set[str]:
+    """Return the innermost fields that differ between two snapshots of the same call.
+
+    The plain values in a result that has `__eq__` are never volatile: they differ if runs share state.
+    """
+    match first, second:
+        case Field(name, left), Field(other_name, right) if name == other_name:
+            inner = find_volatile_fields(left, right)
+            if inner or (are_equivalent([left], [right]) and _get_id(left) == _get_id(right)):
+                return inner
+            return {name} if isinstance(left, Opaque) or _is_custom_value(left) else set()
+        case Opaque(_, left), Opaque(_, right):
+            return find_volatile_fields(left, right)
+        case tuple(left), tuple(right) if len(left) == len(right):
+            return set().union(*map(find_volatile_fields, left, right))
+    return set()
+
+
+def _get_id(snapshot: Any) -> str | None:
+    """Return the text of a field that is compared up to a renaming, or None for another field."""
+    match snapshot:
+        case Opaque(_, Opaque(str(text))):
+            return text
+    return None
+
+
+def _is_custom_value(snapshot: Any) -> bool:
+    """Return whether a value is compared by an `__eq__` of its own, which may depend on an address."""
+    class_name, value = snapshot
+    return class_name.partition(".")[0] not in sys.stdlib_module_names and not isinstance(value, tuple | Enum)
+
+
+def hide_fields(snapshot: Any, names: Container[str]) -> Any:
+    """Return a snapshot in which these fields keep at most their class."""
+
+    def hide(name: str, value: Any) -> Any:
+        if name not in names:
+            return value
+        return Opaque(object()) if isinstance(value, Opaque) else value[0]
+
+    return _map_fields(snapshot, hide)
+
+
+def _map_fields(snapshot: Any, change: Callable[[str, Any], Any]) -> Any:
+    """Return a snapshot with `change` applied to each field, and to each value with a string as its key."""
+    match snapshot:
+        case Field(name, value):
+            return Field(name, change(name, _map_fields(value, change)))
+        case Opaque(value, contents):
+            return Opaque(value, _map_fields(contents, change))
+        case (("builtins.str", str(key)), value):
+            return snapshot[0], change(key, _map_fields(value, change))
+        case tuple() | frozenset():
+            return type(snapshot)(_map_fields(part, change) for part in snapshot)
+    return snapshot
+
+
+@dataclass(frozen=True, eq=False)
+class _Range:
+    """Equals the snapshot of any number between two limits."""
+
+    lowest: float
+    highest: float
+
+    def __eq__(self, other: object) -> bool:
+        number = _get_number(other)
+        return number is not None and self.lowest <= number <= self.highest
+
+    def __hash__(self) -> int:
+        return hash(self.highest)
+
+
+def _get_number(snapshot: Any) -> float | None:
+    match snapshot:
+        case (str(class_name), int(number) | float(number)) if class_name in _NUMBER_CLASSES:
+            return number
+    return None
+
+
+def relax_wait_statistics(operations: Sequence[CallRecord]) -> tuple[list[CallRecord], set[str]]:
+    """Return calls whose statistics of waits may be lower in a sequential run, and the names of those.
+
+    A lasting statistic may be lower by any amount, and a count of the calls in progress by the number of
+    overlapping calls. Only its name distinguishes such a figure from a count of violations, which is also 0
+    in sequential runs.
+    """
+    names: set[str] = set()
+
+    def relax(overlapping: int, name: str, snapshot: Any) -> Any:
+        if isinstance(snapshot, Opaque):
+            return Opaque(snapshot.value, relax(overlapping, name, snapshot.contents))
+        words = {word.lower() for word in re.split("_|(?<=[a-z])(?=[A-Z])", name.rpartition(".")[2])}
+        is_lasting = words & _WAIT_WORDS or (words & _WAIT_VERBS and words & _MEASURES)
+        if not is_lasting and not words & _IN_PROGRESS_WORDS:
+            return snapshot
+        slack = inf if is_lasting else overlapping
+        if not slack or not (number := _get_number(snapshot)):
+            return snapshot
+        names.add(name)
+        return _Range(number - slack, number)
+
+    relaxed = []
+    for call in operations:
+        change = partial(relax, sum(one is not call and one.overlaps(call) for one in operations))
+        relaxed.append(replace(call, outcome=change(call.call[0], _map_fields(call.outcome, change))))
+    return relaxed, names

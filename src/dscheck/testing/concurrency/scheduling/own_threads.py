@@ -1,0 +1,93 @@
+"""Replacements that put the threads, timers and executors of the object under the scheduler."""
+
+from __future__ import annotations
+
+import queue
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
+from threading import Thread, get_ident
+from typing import Any, Final
+
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, current_actor, run_traced
+
+_SCHEDULED: Final = "_dscheck_thread"
+"""The attribute of a `Thread` that holds the scheduled thread which runs in its place."""
+_NATIVE_QUEUE: Final = queue.SimpleQueue
+
+_real_start: Final = Thread.start
+_real_join: Final = Thread.join
+_real_is_alive: Final = Thread.is_alive
+_real_submit: Final = ThreadPoolExecutor.submit
+
+
+def _start(thread: Any) -> None:
+    caller = ScheduledThread.running.get(get_ident())
+    if caller is None:
+        _real_start(thread)
+        return
+    if thread._started.is_set():
+        raise RuntimeError("threads can only be started once")
+    name = f"thread {caller.scheduler.own_count + 1}"
+    scheduled = caller.scheduler.spawn(partial(_run, thread, name), is_own=True)
+    vars(thread).update({_SCHEDULED: scheduled, "_ident": scheduled.ident})
+    thread._started._flag = True
+    if type(thread).join is _join:  # executors join their threads at exit, when the patches are gone
+        thread.join = partial(_join, thread)
+
+
+def _run(thread: Thread, name: str) -> None:
+    scheduled: ScheduledThread = vars(thread)[_SCHEDULED]
+    active: dict[int, Thread] = threading._active  # type: ignore[attr-defined]
+    worker, active[scheduled.ident] = active[scheduled.ident], thread  # for `current_thread`
+    current_actor.set(name)
+    try:
+        run_traced(scheduled.trace_call, thread.run)
+    except SystemExit:
+        pass
+    except Exception as error:
+        if not scheduled.scheduler.is_over:
+            scheduled.scheduler.background_errors.append(error)
+    finally:
+        active[scheduled.ident] = worker
+
+
+def _join(thread: Thread, timeout: float | None = None) -> None:
+    scheduled, caller = vars(thread).get(_SCHEDULED), ScheduledThread.running.get(get_ident())
+    if scheduled is None:
+        _real_join(thread, timeout)
+    elif scheduled is caller:
+        raise RuntimeError("cannot join current thread")
+    elif caller and not scheduled.has_ended:
+        caller.wait(lambda: scheduled.has_ended, timeout)
+
+
+def _is_alive(thread: Thread) -> bool:
+    scheduled = vars(thread).get(_SCHEDULED)
+    return _real_is_alive(thread) if scheduled is None else not scheduled.has_ended
+
+
+def _submit(executor: Any, function: Callable[..., Any], /, *args: Any, **keywords: Any) -> Future[Any]:
+    """Submit work. An executor from before the run is replaced by an equal one for this run."""
+    caller = ScheduledThread.running.get(get_ident())
+    if caller and not executor._shutdown:
+        scheduler = caller.scheduler
+        workers = (vars(thread).get(_SCHEDULED) for thread in executor._threads)
+        if type(executor._work_queue) is _NATIVE_QUEUE or any(
+            one not in scheduler.threads for one in workers
+        ):
+            if executor not in scheduler.resources:
+                initializer = getattr(executor, "_initializer", None), getattr(executor, "_initargs", ())
+                scheduler.resources[executor] = ThreadPoolExecutor(executor._max_workers, "", *initializer)
+            executor = scheduler.resources[executor]
+    return _real_submit(executor, function, *args, **keywords)
+
+
+METHOD_PATCHES: Final[tuple[tuple[type, str, Callable[..., Any]], ...]] = (
+    (Thread, "start", _start),
+    (Thread, "join", _join),
+    (Thread, "is_alive", _is_alive),
+    (ThreadPoolExecutor, "submit", _submit),
+)
+"""Each class, the name of its method, and the replacement."""

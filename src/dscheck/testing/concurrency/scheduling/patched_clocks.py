@@ -1,0 +1,96 @@
+"""Replacements for clocks, `sleep` and `os.urandom`, which make scheduled threads repeatable."""
+
+from __future__ import annotations
+
+import ctypes
+import gc
+import os
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from datetime import UTC, date, datetime, tzinfo
+from hashlib import shake_128
+from math import ceil
+from threading import get_ident
+from typing import Any, Final
+
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, never
+from dscheck.testing.concurrency.scheduling.virtual_time import MONOTONIC_ORIGIN
+
+random_seeds: Final[ContextVar[Iterator[str] | None]] = ContextVar("random_seeds", default=None)
+"""The seeds of the running call, so that it gets the same UUIDs and tokens in every order of the calls."""
+
+
+class _Replacement:
+    """A function that differs in scheduled threads. Like a built-in, it does not bind as a method."""
+
+    def __init__(self, real: Callable[..., Any], scheduled: Callable[..., Any]) -> None:
+        self._real, self._scheduled = real, scheduled
+        self.__name__ = real.__name__
+
+    def __call__(self, *args: Any) -> Any:
+        thread = ScheduledThread.running.get(get_ident())
+        return self._real(*args) if thread is None else self._scheduled(thread, *args)
+
+
+def _sleep(thread: ScheduledThread, seconds: float) -> None:
+    thread.wait(never, seconds, is_sleep=True)
+
+
+def _generate_bytes(_: ScheduledThread, size: int) -> bytes:
+    seeds = random_seeds.get()
+    return _real_urandom(size) if seeds is None else shake_128(next(seeds).encode()).digest(size)
+
+
+_real_urandom: Final = os.urandom
+
+
+def build_function_patches() -> Iterator[tuple[Any, Any]]:
+    """Yield each real function with its replacement."""
+    yield time.sleep, _Replacement(time.sleep, _sleep)
+    yield os.urandom, _Replacement(os.urandom, _generate_bytes)
+    origins = {"time": ceil(time.time()), "monotonic": MONOTONIC_ORIGIN, "perf_counter": MONOTONIC_ORIGIN}
+    for name, origin in origins.items():
+        seconds, nanoseconds = getattr(time, name), getattr(time, f"{name}_ns")
+        yield seconds, _Replacement(seconds, lambda thread, at=origin: at + thread.scheduler.clock.now)
+        yield (
+            nanoseconds,
+            _Replacement(
+                nanoseconds, lambda thread, at=origin: at * 10**9 + round(thread.scheduler.clock.now * 1e9)
+            ),
+        )
+
+
+def _now(cls: type[datetime], tz: tzinfo | None = None) -> datetime:
+    return cls.fromtimestamp(time.time(), tz)
+
+
+def _utcnow(cls: type[datetime]) -> datetime:
+    return cls.fromtimestamp(time.time(), UTC).replace(tzinfo=None)
+
+
+def _today(cls: type[date]) -> date:
+    return cls.fromtimestamp(time.time())
+
+
+@contextmanager
+def patch_datetime() -> Iterator[None]:
+    """Make `datetime.now` and its kind read `time.time` during the block.
+
+    The built-in classes are changed in place: a subclass would break code that compares or registers types.
+    """
+    patches: list[Any] = [(datetime, "now", _now), (datetime, "utcnow", _utcnow), (date, "today", _today)]
+    originals = [(cls, name, vars(cls)[name]) for cls, name, _ in patches]
+    try:
+        for cls, name, function in patches:
+            _set_builtin_attribute(cls, name, classmethod(function))
+        yield
+    finally:
+        for original in originals:
+            _set_builtin_attribute(*original)
+
+
+def _set_builtin_attribute(cls: type, name: str, value: object) -> None:
+    gc.get_referents(vars(cls))[0][name] = value
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))

@@ -1,0 +1,90 @@
+"""Replacements for locks, which block in the scheduler.
+
+Patching these is enough, because conditions, semaphores, events and queues are built on them in Python.
+"""
+
+from __future__ import annotations
+
+import _thread
+import sys
+from collections.abc import Callable
+from threading import Condition, get_ident
+from typing import Any, Final
+
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+
+
+class PatchedLock:
+    """A replacement for `threading.Lock`. In threads that dscheck does not schedule, it is an ordinary lock.
+
+    Args:
+        lock: An existing real lock to wrap, which other code may still refer to.
+    """
+
+    _create_lock: Callable[[], Any] = staticmethod(_thread.allocate_lock)
+
+    def __init__(self, lock: Any = None) -> None:
+        self._lock = lock or self._create_lock()
+
+    def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
+        """Acquire the lock, and return whether that succeeded."""
+        thread = ScheduledThread.running.get(get_ident())
+        if thread is None:
+            return self._lock.acquire(blocking, timeout)  # type: ignore[no-any-return]
+        while not self._lock.acquire(blocking=False):
+            # timers and periodic threads sleep in a wait for a condition
+            is_sleep = thread.is_own and sys._getframe(1).f_code is Condition.wait.__code__
+            seconds = None if timeout < 0 else timeout
+            if not blocking or not thread.wait(self._is_free, seconds, is_sleep=is_sleep):
+                return False
+        return True
+
+    def release(self) -> None:
+        """Release the lock."""
+        self._lock.release()
+
+    def _is_free(self) -> bool:
+        return not self._lock.locked()
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._lock, name)  # the rest needs no patching
+
+    def __enter__(self) -> bool:
+        return self.acquire()
+
+    def __exit__(self, *_: object) -> None:
+        self._lock.release()
+
+
+class PatchedRLock(PatchedLock):
+    """A replacement for `threading.RLock`."""
+
+    _create_lock = staticmethod(_thread.RLock)
+
+    def _is_free(self) -> bool:
+        """Return whether no thread holds the lock, including the calling one."""
+        if self._lock._is_owned() or not self._lock.acquire(blocking=False):
+            return False
+        self._lock.release()
+        return True
+
+    def _restore(self, state: object) -> None:
+        """Reacquire the lock at the recursion depth that it had before `Condition.wait`."""
+        self.acquire()
+        self._lock.release()
+        self._lock._acquire_restore(state)
+
+    _acquire_restore = _restore  # the name that `Condition` uses
+
+
+def wrap_existing_lock(value: object) -> Any:
+    """Return a patched lock around `value` if that is a real lock that is not held, or else None."""
+    wrapper_class = _WRAPPER_CLASSES.get(type(value))
+    wrapper = wrapper_class(value) if wrapper_class else None
+    return wrapper if wrapper and wrapper._is_free() else None
+
+
+_WRAPPER_CLASSES: Final[dict[type, type[PatchedLock]]] = {
+    _thread.LockType: PatchedLock,
+    _thread.RLock: PatchedRLock,
+}

@@ -1,0 +1,220 @@
+"""Installs the replacements for locks, threads and clocks under every name that refers to the originals."""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import logging
+import queue
+import sys
+import threading
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from datetime import date, datetime
+from functools import partial
+from types import BuiltinFunctionType, FunctionType, ModuleType
+from typing import Any, Final
+
+from dscheck.testing.concurrency.objects.introspection import get_attributes
+from dscheck.testing.concurrency.scheduling.own_threads import METHOD_PATCHES
+from dscheck.testing.concurrency.scheduling.patched_clocks import build_function_patches, patch_datetime
+from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock, PatchedRLock, wrap_existing_lock
+from dscheck.testing.concurrency.scheduling.scheduling_points import is_library_file
+from dscheck.testing.concurrency.scheduling.tasks import create_event_loop
+
+_Setter = Callable[[str, Any], None]
+_Bindings = tuple[_Setter, Iterable[tuple[str, Any]]]
+_MUTABLE_CONTAINERS: Final = (dict, list, deque, set)
+_CONTAINERS: Final = (*_MUTABLE_CONTAINERS, tuple, frozenset)
+_ATOMS: Final = (str, int, float, bool, bytes, type(None))
+_MAX_OBJECT_DEPTH: Final = 3
+"""Locks are found up to this many attributes away from a module or class."""
+_MAX_CONTAINER_SIZE: Final = 1_024
+"""A larger container is not searched for locks."""
+
+
+class Patcher:
+    """Replaces primitives in modules, and registers the way back with `undo`."""
+
+    def __init__(self, undo: ExitStack) -> None:
+        patches: list[tuple[Any, Any]] = [
+            (threading.Lock, PatchedLock),
+            (_thread.allocate_lock, PatchedLock),  # a different object since Python 3.13
+            (_thread.RLock, PatchedRLock),
+            (queue.SimpleQueue, queue._PySimpleQueue),  # type: ignore[attr-defined]
+            (asyncio.new_event_loop, partial(create_event_loop, asyncio.new_event_loop)),
+            *build_function_patches(),
+        ]
+        self._replacements = {id(real): patch for real, patch in patches}
+        self._originals = {id(patch): real for real, patch in reversed(patches)}
+        self._undo = undo
+        self._visited: dict[int, object] = {}
+
+    def patch_globals(self) -> None:
+        """Replace the primitives that any module has imported, and the locks of the user's modules."""
+        self._undo.callback(self._restore_new_modules, set(sys.modules))
+        namespaces = list(_iter_namespaces(sys.modules))
+        for names in namespaces:
+            for name in [name for name, value in list(names.items()) if id(value) in self._replacements]:
+                self._assign(names.__setitem__, name, names[name], self._replacements[id(names[name])])
+        for names in namespaces:
+            if not is_library_file(str(names.get("__file__") or "<frozen")):
+                self.patch_namespace(names)
+        for owner, name, method in METHOD_PATCHES:
+            self._assign(partial(setattr, owner), name, getattr(owner, name), method)
+
+    def patch_package(self, package: str) -> None:
+        """Replace the locks and clocks that the modules of a package hold."""
+        for names in _iter_namespaces(
+            name for name in list(sys.modules) if f"{name}.".startswith(f"{package}.")
+        ):
+            self.patch_namespace(names)
+
+    def patch_namespace(self, names: dict[str, Any]) -> None:
+        """Replace the locks and clocks in a module's globals, classes, objects and functions."""
+        for setter, items in _iter_bindings(names, self._visited):
+            for name, value in list(items):
+                if (patch := self._find_replacement(value)) is not value:
+                    with suppress(AttributeError, TypeError):  # read-only
+                        self._assign(setter, name, value, patch)
+
+    def mute_logging(self) -> None:
+        """Silence the existing log handlers of libraries, which would get the records of every run."""
+        for reference in list(logging._handlerList):  # type: ignore[attr-defined]
+            if (handler := reference()) is None:
+                continue
+            if lock := wrap_existing_lock(handler.lock):
+                self._assign(partial(setattr, handler), "lock", handler.lock, lock)
+            if type(handler).__module__.partition(".")[0] in ("logging", "_pytest"):
+                self._assign(partial(setattr, handler), "level", handler.level, sys.maxsize)
+
+    def _find_replacement(self, value: Any) -> Any:
+        cls = type(value)
+        is_record = issubclass(cls, tuple) and hasattr(cls, "_make")
+        if (cls in (tuple, frozenset) or is_record) and len(value) <= _MAX_CONTAINER_SIZE:
+            items = list(map(self._find_replacement, value))
+            if all(new is old for new, old in zip(items, value, strict=True)):
+                return value
+            return tuple.__new__(cls, items) if is_record else cls(items)
+        if cls is staticmethod and id(value.__func__) in self._replacements:
+            return staticmethod(self._replacements[id(value.__func__)])
+        if cls is BuiltinFunctionType and (value.__self__ is datetime or value.__self__ is date):
+            return getattr(value.__self__, value.__name__)
+        return self._replacements.get(id(value)) or wrap_existing_lock(value) or value
+
+    def _assign(self, setter: _Setter, name: str, original: Any, patch: Any) -> None:
+        setter(name, patch)
+        self._undo.callback(setter, name, original)
+
+    def _restore_new_modules(self, loaded: set[str]) -> None:
+        originals = self._originals
+        for names in _iter_namespaces(sys.modules.keys() - loaded):
+            names |= {name: originals[id(value)] for name, value in names.items() if id(value) in originals}
+
+
+@contextmanager
+def patch_primitives(namespace: dict[str, Any]) -> Iterator[Patcher]:
+    """Replace locks, threads, `sleep` and clocks during the block.
+
+    Args:
+        namespace: The globals of the test, which may not belong to any module.
+    """
+    with ExitStack() as undo:
+        undo.enter_context(patch_datetime())
+        patcher = Patcher(undo)
+        patcher.mute_logging()
+        patcher.patch_globals()
+        patcher.patch_namespace(namespace)
+        yield patcher
+
+
+def _bind_items(container: Any, base: Any) -> tuple[_Setter, list[tuple[Any, Any]]]:
+    """Return a setter and the items of a mutable container, without running the code of a subclass."""
+    if base is set:
+        members = dict(enumerate(set.__iter__(container)))
+        return partial(_set_member, container, members), list(members.items())
+    items = dict.items(container) if base is dict else enumerate(base.__iter__(container))
+    return partial(_set_item, base, container), list(items)
+
+
+def _set_item(base: Any, container: Any, key: Any, value: Any) -> None:
+    """Replace an item, unless the code under test has removed it."""
+    if dict.__contains__(container, key) if base is dict else key < base.__len__(container):
+        base.__setitem__(container, key, value)
+
+
+def _set_member(container: set[Any], members: dict[int, Any], position: Any, value: Any) -> None:
+    """Replace a member of a set, unless the code under test has removed it."""
+    if set.__contains__(container, members[position]):
+        set.remove(container, members[position])
+        set.add(container, value)
+    members[position] = value
+
+
+def _iter_namespaces(modules: Iterable[str]) -> Iterator[dict[str, Any]]:
+    """Yield the globals of these modules, except dscheck's own, which need the real primitives."""
+    for name in list(modules):
+        module = sys.modules.get(name)
+        if issubclass(type(module), ModuleType) and name.partition(".")[0] != "dscheck":
+            yield object.__getattribute__(module, "__dict__")  # does not load a lazy module
+
+
+def _iter_data_bindings(value: Any) -> Generator[_Bindings, None, list[Any]]:
+    """Yield the attributes and the items of an object, each group with a setter. Return their values."""
+    cls, inner = type(value), list[Any]()
+    if cls.__module__ != "builtins":
+        attributes = get_attributes(value)
+        inner += attributes.values()
+        yield partial(object.__setattr__, value), attributes.items()
+    base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
+    if base is None or base.__len__(value) > _MAX_CONTAINER_SIZE:
+        return inner
+    if base not in _MUTABLE_CONTAINERS:  # it is replaced as a whole
+        return [*inner, *base.__iter__(value)]
+    setter, items = _bind_items(value, base)
+    yield setter, items
+    return [*inner, *(item for _, item in items)]
+
+
+def _iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterator[_Bindings]:
+    """Yield the bindings of a module and inside its classes, objects and functions, each group with a setter.
+
+    For example, a decorator's closure may hold a lock, and a dataclass holds its default factories.
+    """
+    if id(names) in visited:
+        return
+    visited[id(names)] = names
+    yield names.__setitem__, names.items()
+    pending = deque((value, 0) for name, value in list(names.items()) if not str(name).startswith("__"))
+    while pending:
+        value, depth = pending.popleft()
+        cls = type(value)
+        if (
+            cls in _ATOMS
+            or id(value) in visited
+            or str(cls.__module__).startswith(("dscheck.", "hypothesis.", "_pytest."))
+        ):
+            continue
+        inner: Iterable[Any] = ()
+        if issubclass(cls, type):
+            if vars(value).get("__module__") != names.get("__name__"):
+                continue
+            inner = list(vars(value).values())
+            yield partial(type.__setattr__, value), vars(value).items()
+        elif cls is FunctionType and not str(value.__globals__.get("__name__")).startswith("dscheck."):
+            yield partial(setattr, value), [("__defaults__", value.__defaults__)]
+            if value.__kwdefaults__:
+                yield value.__kwdefaults__.__setitem__, value.__kwdefaults__.items()
+            for cell in value.__closure__ or ():
+                with suppress(ValueError):  # an empty cell
+                    pending.append((cell.cell_contents, depth))
+                    yield partial(setattr, cell), [("cell_contents", cell.cell_contents)]
+        elif cls in (property, staticmethod, classmethod):
+            inner = [value.fget if cls is property else value.__func__]
+        elif not issubclass(cls, ModuleType) and depth < _MAX_OBJECT_DEPTH:
+            inner, depth = (yield from _iter_data_bindings(value)), depth + 1
+        else:
+            continue
+        visited[id(value)] = value
+        pending += ((item, depth) for item in inner)

@@ -1,0 +1,141 @@
+"""Preemption-bounded search of interleavings (as in CHESS): schedules with 0, 1, then 2 preemptions.
+
+Most concurrency bugs need few preemptions (Musuvathi and Qadeer, "Iterative context bounding for systematic
+testing of multithreaded programs", PLDI 2007, section 2; Emmi, Qadeer and Rakamaric, "Delay-bounded
+scheduling", POPL 2011), and such schedules are the easiest to understand. Here, every deviation from the
+default scheduler counts as a preemption. Deeper schedules are sampled with PCT (Burckhardt, Kothari,
+Musuvathi and Nagarakatte, "A randomized scheduler with probabilistic guarantees of finding bugs", 2010).
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from random import Random
+from types import FrameType
+from typing import Final, TypeVar
+
+from dscheck.testing.concurrency.objects.operations import CallRecord
+from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
+
+Schedule = tuple[tuple[int, int], ...]
+"""The deviations from the default scheduler: pairs of a choice's index and the option to take there."""
+
+_Run = TypeVar("_Run")
+
+PREEMPTION_BOUND = 2
+_MAX_GUIDED: Final = 20
+"""A policy deviates from the default scheduler at most this often, because only that one is fair."""
+_PRIORITY_CHANGES: Final = (2, 3, 4)
+SLEEPER: Final = "(sleeper)"
+"""Stands for the actor of an option that ends a sleep."""
+EVENT: Final = "(event)"
+"""Stands for the actor of an option that is a timeout or a cancellation."""
+
+
+class Choices:
+    """Makes the scheduling choices of one run according to a schedule, and logs the alternatives."""
+
+    on_instruction: Callable[[FrameType, SchedulingPoints], None] | None = None
+    """If set, it is called just before each traced instruction runs."""
+
+    def __init__(self, schedule: Schedule = ()) -> None:
+        self.schedule = schedule
+        self.option_counts: list[int] = []
+        """The number of options at each choice so far."""
+        self._deviations = dict(schedule)
+
+    def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
+        """Receive the shared object, and the growing list of the run's calls, before the clients start."""
+
+    def finish(self) -> None:
+        """Note that all clients have ended."""
+
+    def pick(self, options: int, actors: Sequence[str] = ()) -> int:
+        """Return the index of the option to take. Option 0 is the default.
+
+        `actors` names the client or thread that each of the first options runs.
+        """
+        del actors
+        self.option_counts.append(options)
+        return min(self._deviations.get(len(self.option_counts) - 1, 0), options - 1)
+
+    def extend_schedule(self) -> Iterator[Schedule]:
+        """Yield the schedules that add one later preemption to this one."""
+        start = self.schedule[-1][0] + 1 if self.schedule else 0
+        for index in range(start, len(self.option_counts)):
+            for option in range(1, self.option_counts[index]):
+                yield (*self.schedule, (index, option))
+
+
+class GuidedChoices(Choices, ABC):
+    """Makes choices by a policy. Afterwards, `schedule` repeats the run."""
+
+    def pick(self, options: int, actors: Sequence[str] = ()) -> int:
+        if option := self.choose(options, actors):
+            self.schedule += ((len(self.option_counts), option),)
+        self.option_counts.append(options)
+        return option
+
+    @abstractmethod
+    def choose(self, options: int, actors: Sequence[str]) -> int:
+        """Return the option that the policy takes."""
+
+    def limit(self, option: int) -> int:
+        """Return this option, or the default one if the run has deviated too often."""
+        return option if len(self.schedule) < _MAX_GUIDED else 0
+
+
+class PriorityChoices(GuidedChoices):
+    """PCT: runs the actor with the highest random priority, which drops to the lowest at a few choices.
+
+    Args:
+        random: The source of priorities and of those choices.
+        length: The expected number of choices.
+    """
+
+    def __init__(self, random: Random, length: int) -> None:
+        super().__init__()
+        self._priorities: dict[str, float] = defaultdict(random.random)
+        self._changes = random.sample(range(length), min(random.choice(_PRIORITY_CHANGES), length))
+
+    def choose(self, options: int, actors: Sequence[str]) -> int:
+        ready = [actor for actor in actors[:options] if actor not in (SLEEPER, EVENT)]
+        if not ready:
+            return 0
+        if (index := len(self.option_counts)) in self._changes:
+            self._priorities[max(ready, key=self._priorities.__getitem__)] = -index
+        return self.limit(actors.index(max(ready, key=self._priorities.__getitem__)))
+
+
+def explore_schedules(
+    run: Callable[[Choices], _Run], max_runs: int, *, max_single: int = 0, deep_runs: int = 0, seed: str = ""
+) -> Iterator[_Run]:
+    """Yield the results of up to `max_runs` runs, in order of increasing preemptions.
+
+    Args:
+        run: Runs one schedule.
+        max_runs: The number of runs after which the search ends.
+        max_single: A higher limit for the schedules with one preemption.
+        deep_runs: The number of further runs with PCT, which are made only if there are more schedules.
+        seed: Shuffles the schedules where not all may be run, so that the sample is spread but repeatable.
+    """
+    frontier: list[Schedule] = [()]
+    length = 0
+    for preemptions in range(PREEMPTION_BOUND + 1):
+        limit = max(max_runs, max_single if preemptions == 1 else 0)
+        if preemptions > 1 or len(frontier) > max_runs:
+            Random(seed).shuffle(frontier)
+        finished: list[Choices] = []
+        for schedule in frontier[:limit]:
+            finished.append(Choices(schedule))
+            yield run(finished[-1])
+        max_runs -= len(finished)
+        length = max([length, *(len(choices.option_counts) for choices in finished)])
+        if max_runs <= 0 or preemptions == PREEMPTION_BOUND:
+            break
+        frontier = [schedule for choices in finished for schedule in choices.extend_schedule()]
+    random = Random(seed)
+    for _ in range(min(deep_runs, len(frontier))):
+        yield run(PriorityChoices(random, length))

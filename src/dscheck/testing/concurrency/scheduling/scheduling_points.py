@@ -1,0 +1,246 @@
+"""Scheduling points: the bytecode instructions of the code under test that may access shared state."""
+
+from __future__ import annotations
+
+import dis
+import sys
+from collections.abc import Callable
+from functools import lru_cache
+from types import CodeType, FrameType
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.user_frames import library_folders
+from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
+from dscheck.testing.concurrency.objects.module_state import ModuleState
+
+_LIBRARY_PREFIXES: Final = (*library_folders(), "<frozen")
+
+_LOCAL_OPCODES: Final = frozenset(
+    {
+        "CACHE",
+        "COPY",
+        "COPY_FREE_VARS",
+        "EXTENDED_ARG",
+        "KW_NAMES",
+        "MAKE_CELL",
+        "MAKE_FUNCTION",
+        "NOP",
+        "NOT_TAKEN",
+        "POP_TOP",
+        "PRECALL",
+        "PUSH_NULL",
+        "RESUME",
+        "RETURN_GENERATOR",
+        "SWAP",
+        "BUILD_LIST",
+        "BUILD_MAP",
+        "BUILD_STRING",
+        "BUILD_TUPLE",
+        "IS_OP",
+        "UNARY_NOT",
+        "TO_BOOL",
+        "DELETE_FAST",
+        "LOAD_CLOSURE",
+        "LOAD_CONST",
+        "LOAD_SMALL_INT",
+        "RETURN_CONST",
+        "RETURN_VALUE",
+        "CHECK_EXC_MATCH",
+        "POP_EXCEPT",
+        "PUSH_EXC_INFO",
+        "RERAISE",
+        "RAISE_VARARGS",
+        "LOAD_SPECIAL",
+    }
+)
+"""Instructions that access only their own frame."""
+_LOCAL_OPCODE_PREFIXES: Final = ("LOAD_FAST", "STORE_FAST", "JUMP_", "POP_JUMP_")
+_READS: Final = {"LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF", "LOAD_SUPER_ATTR"}
+_GLOBAL_READS: Final = {"LOAD_GLOBAL", "LOAD_NAME"}
+OPAQUE_BUILTINS: Final = frozenset({"open", "eval", "exec", "globals", "__import__"})
+"""These reach state that no variable of their caller holds."""
+_WRITES: Final = {"STORE_ATTR", "STORE_GLOBAL", "STORE_NAME", "STORE_DEREF", "DELETE_ATTR", "DELETE_GLOBAL"}
+_REFLECTIVE_NAMES: Final = {"setattr", "delattr", "vars", "globals", "__dict__", "__setattr__"}
+"""Code that uses these can write attributes and globals without a visible store instruction."""
+_SUBCLASS_CHECKS: Final = {"__subclasshook__", "_check_methods"}
+"""`isinstance` runs these once in a process, so tracing them would make a test depend on earlier ones."""
+ATOMIC_FUNCTIONS: Final = frozenset(
+    {"_find_and_load", *(f"_PySimpleQueue.{name}" for name in ("put", "get", "empty", "qsize"))}
+)
+"""A call of these is one step with all that it calls. An import holds a real lock, and happens only once.
+The Python version of `SimpleQueue` stands in for the one in C."""
+
+
+def is_library_file(file: str) -> bool:
+    """Return whether a file belongs to the standard library or an installed package."""
+    return file.startswith(_LIBRARY_PREFIXES)
+
+
+class SchedulingPoints:
+    """The instructions of a function, by offset, before which a thread may be preempted.
+
+    Reading a name is a scheduling point only if some client writes that name.
+    """
+
+    def __init__(self, code: CodeType) -> None:
+        self.location = f"{code.co_filename}:{code.co_firstlineno}"
+        self.unconditional: set[int] = set()
+        """Instructions that call something, or that may read or change a shared object."""
+        self.reads: dict[int, str] = {}
+        """Instructions that only read an attribute or a non-local variable, with its name."""
+        self.writes: dict[int, str] = {}
+        self.names: dict[int, str] = {}
+        """All instructions that read or write an attribute or a non-local variable, with its name."""
+        self.truth_tests: set[int] = set()
+        """Instructions that may look whether a container is empty."""
+        self.hides_state = False
+        follows_read = False
+        for instruction in dis.get_instructions(code):
+            name, offset = instruction.opname, instruction.offset
+            if name in ("TO_BOOL", "UNARY_NOT") or "_IF_TRUE" in name or "_IF_FALSE" in name:
+                self.truth_tests.add(offset)
+                if follows_read:
+                    self.unconditional.add(offset)
+            follows_read = name in _READS
+            if name in _READS and not _REFLECTIVE_NAMES.intersection(code.co_names):
+                self.reads[offset] = str(instruction.argval)
+            elif name not in _LOCAL_OPCODES and not name.startswith(_LOCAL_OPCODE_PREFIXES):
+                self.unconditional.add(offset)
+            self.hides_state |= name == "IMPORT_NAME" or (
+                name in _GLOBAL_READS and instruction.argval in OPAQUE_BUILTINS
+            )
+            if name in _READS or name in _WRITES:
+                self.names[offset] = str(instruction.argval)
+            if name in _WRITES:
+                self.writes[offset] = str(instruction.argval)
+        if self.reads and not self.unconditional:  # so that even calls which only read can overlap
+            self.unconditional.add(min(self.reads))
+
+
+class TraceScope:
+    """The code that has scheduling points: everything but the standard library and the test tools.
+
+    Where a package is installed makes no difference.
+
+    Args:
+        prepare: Called with the name of each package before its code is first traced.
+    """
+
+    def __init__(self, prepare: Callable[[str], None]) -> None:
+        self.packages: set[str] = set()
+        """The packages, and the modules of the standard library, that have been prepared."""
+        self.written_names: set[str] = set()
+        """The names that traced code has been seen to write; reading one is a scheduling point.
+
+        A new name shifts the choice indexes, so the search must restart. Since Python 3.12 this also has the
+        location of each called function, because a function's first call may lack opcode events.
+        """
+        self.module_state = ModuleState()
+        self.used_names: dict[str, None] = {}
+        """The names of the traced functions, and of the attributes and globals that they mention."""
+        self.function_names: set[str] = set()
+        self.namespaces: dict[int, dict[str, Any]] = {}
+        """The globals of the traced functions, by id."""
+        self.hides_state = False
+        """Whether a traced function has an import statement, or uses one of `OPAQUE_BUILTINS`."""
+        self._prepare = prepare
+        self._included: set[str] = set()
+        self._cache: dict[int, tuple[SchedulingPoints | None, CodeType]] = {}
+        """Keyed by id, because hashing a code object is slow. Holding the code keeps its id from reuse."""
+
+    @property
+    def name_count(self) -> int:
+        """A number that grows whenever more is known about the code."""
+        return len(self.written_names) + len(self.used_names)
+
+    def include(self, module: str) -> None:
+        """Trace a module and its submodules, even if they belong to the standard library."""
+        self._included.add(module)
+        self._cache.clear()
+        self._add_package(module)
+
+    def get_points(self, frame: FrameType) -> SchedulingPoints | None:
+        """Return the scheduling points of a frame's function, or None if a call of it is one step."""
+        code = frame.f_code
+        if (entry := self._cache.get(id(code))) is None:
+            module = str(frame.f_globals.get("__name__"))
+            is_atomic = code.co_name in _SUBCLASS_CHECKS or code.co_qualname in ATOMIC_FUNCTIONS
+            is_traced = not is_atomic and self._admit(module, code.co_filename)
+            entry = self._cache[id(code)] = (SchedulingPoints(code) if is_traced else None, code)
+            package = str(frame.f_globals.get("__name__")).partition(".")[0]
+            if entry[0] and package not in sys.stdlib_module_names:
+                self.module_state.watch(frame, set(entry[0].writes.values()))
+            if entry[0]:
+                self.used_names |= dict.fromkeys((code.co_name, *code.co_names))
+                self.function_names.add(code.co_name)
+                self.namespaces[id(frame.f_globals)] = frame.f_globals
+                self.hides_state |= entry[0].hides_state
+        return entry[0]
+
+    def discover(self, frame: FrameType, *_: object) -> None:
+        """Prepare the package of a new frame, without tracing the frame. See `sys.settrace`."""
+        self.get_points(frame)
+
+    def _admit(self, module: str, file: str) -> bool:
+        package = module.partition(".")[0]
+        if package in TEST_TOOLS or module.startswith("namedtuple_"):
+            return False
+        if package in sys.stdlib_module_names and (is_library_file(file) or file.startswith("<")):
+            return any(f"{module}.".startswith(f"{name}.") for name in self._included)
+        self._add_package(package)
+        return True
+
+    def _add_package(self, name: str) -> None:
+        if name not in self.packages:
+            self.packages.add(name)
+            self._prepare(name)
+
+
+class ExecutedLine(NamedTuple):
+    """A source line of a run. It is logged again when a thread or task resumes in it."""
+
+    actor: str
+    """Such as "client 1" or "thread 2"."""
+    file: str
+    number: int
+    is_cancellation: bool = False
+    """Whether the actor was cancelled while it waited in this line."""
+    accesses: tuple[tuple[str, bool], ...] = ()
+    """Each attribute or non-local variable that the line accessed, and whether it wrote it."""
+    mark: str = ""
+    """If set, this is no source line, but the beginning or end of a call."""
+
+    def add_access(self, frame: FrameType, points: SchedulingPoints) -> ExecutedLine:
+        """Return this line with the access, if any, that the frame's next instruction makes."""
+        offset, code = frame.f_lasti, frame.f_code
+        written = points.writes.get(offset) or find_mutations(code).get(offset)
+        name = written or points.reads.get(offset)
+        if not name or code.co_name == "__init__":  # a new object is not shared yet
+            return self
+        return self._replace(accesses=(*self.accesses, (name, bool(written))))
+
+
+_LOADS: Final = ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_DEREF")
+_MUTATORS: Final = frozenset(
+    name
+    for cls, constant in ((list, tuple), (set, frozenset))
+    for name in set(vars(cls)) - set(vars(constant)) - {"copy"}
+    if not name.startswith("__")
+) | {"setdefault", "popitem", "appendleft", "popleft", "move_to_end"}
+
+
+@lru_cache(maxsize=256)
+def find_mutations(code: CodeType) -> dict[int, str]:
+    """Return the name that holds the changed container, by the offset of each item store or mutating call."""
+    mutations: dict[int, str] = {}
+    chains: dict[object, list[str]] = {}  # the parts of `a.b.c[key]` all begin at one place in the source
+    for instruction in dis.get_instructions(code):
+        place = instruction.positions
+        names = chains.setdefault(place and (place.lineno, place.col_offset), [])
+        if instruction.opname in _LOADS:
+            names.append(str(instruction.argval))
+        elif instruction.opname in ("STORE_SUBSCR", "DELETE_SUBSCR") and names:
+            mutations[instruction.offset] = names[-1]
+        elif instruction.opname == "CALL" and len(names) > 1 and names[-1] in _MUTATORS:
+            mutations[instruction.offset] = names[-2]
+    return mutations

@@ -1,0 +1,311 @@
+"""A deterministic asyncio event loop with virtual time, which runs in a scheduled thread."""
+
+from __future__ import annotations
+
+import asyncio
+from bisect import insort
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from math import inf
+from threading import get_ident
+from typing import Any, Final
+
+from dscheck.testing.concurrency.scheduling.schedules import SLEEPER
+from dscheck.testing.concurrency.scheduling.threads import (
+    Abandoned,
+    Action,
+    ScheduledThread,
+    ThreadScheduler,
+    current_actor,
+    run_traced,
+)
+from dscheck.testing.concurrency.scheduling.virtual_time import MONOTONIC_ORIGIN
+
+_STEPS_PER_TIMER: Final = 10
+"""Tasks that spin are limited like timers, with this many callbacks counting as one timer."""
+_MAX_CLEANUP_STEPS: Final = 200
+_TIMEOUT_WORDS: Final = ("timeout", "cancel", "release_waiter")
+
+
+class ScheduledLoop(asyncio.BaseEventLoop):
+    """An event loop that keeps asyncio's order of callbacks, and leaves external events to the schedule.
+
+    These are the start of a client, the expiry of a timer, a cancellation, and the end of `await
+    asyncio.sleep(0)`. There is no I/O: test doubles use that sleep in its place, so it may take any time.
+    """
+
+    _ready: deque[asyncio.Handle]
+
+    def __init__(self, scheduler: ThreadScheduler) -> None:
+        super().__init__()
+        self.scheduler = scheduler
+        self.list_cancellations: Callable[[], Sequence[Action]] = list
+        """Returns the cancellations that the schedule may choose at the moment."""
+        self.on_foreign_thread: Action = bool
+        """Called when another thread uses the loop in a way that is not thread-safe."""
+        self.is_discovering = False
+        """Whether to look for new packages even if no other thread needs scheduling points."""
+        self.has_own_work = False
+        """Whether the object has used the loop outside of a call."""
+        self.tasks: list[asyncio.Task[Any]] = []
+        """Every task that was created."""
+        self.held_tasks: list[asyncio.Task[Any]] = []
+        """The clients that a reference run has parked. They do not run, even if they are woken."""
+        self._timers: list[asyncio.TimerHandle] = []
+        """Sorted by time, then by creation."""
+        self._yielded: set[int] = set()
+        """The ids of the ready handles that end a `sleep(0)`, which later ones may overtake."""
+        self._starts: set[int] = set()
+        """The ids of the ready handles that start a client, which may run at any time."""
+
+    def time(self) -> float:
+        return MONOTONIC_ORIGIN + self.scheduler.clock.now
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        self.tasks.append(super().create_task(coro, **options))
+        return self.tasks[-1]
+
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
+        if self._thread_id not in (None, get_ident()):
+            self.on_foreign_thread()
+        handle = super().call_soon(callback, *args, context=context)
+        task = getattr(callback, "__self__", None)
+        is_step = isinstance(task, asyncio.Task) and getattr(callback, "__name__", "__step") == "__step"
+        if is_step and asyncio._get_running_loop() is self and task is asyncio.current_task():
+            self._yielded.add(id(handle))
+        return handle
+
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
+        timer = asyncio.TimerHandle(when, callback, args, self, context)
+        insort(self._timers, timer, key=asyncio.TimerHandle.when)
+        return timer
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]
+        """Run the function in a scheduled thread, even if the executor has processes."""
+        return super().run_in_executor(
+            executor if isinstance(executor, ThreadPoolExecutor) else None, func, *args
+        )
+
+    def call_exception_handler(self, context: Any) -> None:
+        """Log nothing. The exceptions of tasks are collected at the end of the run."""
+
+    def _wake_up(self) -> None:
+        """Do nothing: the scheduler sees that a callback is ready."""
+
+    _write_to_self = _wake_up
+
+    def __del__(self) -> None:
+        """Do not warn of an unclosed loop: this one holds no resources."""
+
+    @contextmanager
+    def activate(self) -> Iterator[None]:
+        """Be the running loop during the block. Then end the run, and cancel all tasks."""
+        outer_loop = asyncio._get_running_loop()
+        asyncio._set_running_loop(self)
+        self._thread_id: int | None = get_ident()
+        try:
+            yield
+        finally:
+            self.scheduler.is_over = True
+            try:
+                self._cancel_tasks()
+            finally:
+                self._thread_id = None
+                asyncio._set_running_loop(outer_loop)
+
+    def _cancel_tasks(self) -> None:
+        pending: list[asyncio.Task[Any]] = []
+        for _ in range(_MAX_CLEANUP_STEPS):
+            if not self._ready:
+                known = dict.fromkeys(task for task in (*pending, *self.tasks) if not task.done())
+                pending = list(known or asyncio.all_tasks(self))  # that is slow: it scans all loops
+                for task in pending:
+                    task.cancel()
+            if not self._ready:
+                return
+            if not (handle := self._ready.popleft()).cancelled():
+                handle._run()
+
+    def start_client(self, coroutine: Any) -> asyncio.Task[None]:
+        """Create a task whose first step the schedule may put anywhere."""
+        task = self.create_task(coroutine)
+        self._starts.add(id(self._ready[-1]))
+        return task
+
+    def run_at_once(self, action: Action) -> None:
+        """Run the callback that `action` schedules, ahead of all others."""
+        count = len(self._ready)
+        action()
+        if len(self._ready) > count:
+            self.run_handle(self._ready[-1])
+
+    def run_until(self, is_done: Callable[[], bool]) -> None:
+        """Run callbacks until `is_done()`. Raises Abandoned if the run ends first."""
+        while not is_done():
+            self._run_once(is_done)
+
+    def list_steps(self, until: float) -> list[Action]:
+        """Return the steps that the loop can take without passing the virtual time `until`."""
+        steps: list[Action] = [partial(self.run_handle, handle) for handle in self._list_eligible()]
+        timer = self._get_next_timer()
+        if timer and _get_wake_time(timer) <= until and (not steps or _is_sleep(timer)):
+            steps.append(partial(self._expire, timer))
+        self.has_own_work |= bool(steps)
+        return [] if self._is_spinning() else steps
+
+    def list_wake_ups(self, task: asyncio.Task[Any]) -> list[asyncio.Handle]:
+        """Return the ready callbacks that resume a task."""
+        return [handle for handle in self._ready if _get_task(handle) is task]
+
+    def has_ready_handles(self) -> bool:
+        """Return whether a callback is ready, other than those of held tasks."""
+        return any(not self._is_held(handle) for handle in self._ready)
+
+    def list_timers(self) -> list[tuple[float, bool]]:
+        """Return the virtual time of each timer that may expire, and whether it is a client's timeout."""
+        return [(_get_wake_time(timer), _is_client_timeout(timer)) for timer in self._iter_timers()]
+
+    def _is_held(self, handle: asyncio.Handle) -> bool:
+        return bool(self.held_tasks) and any(_get_task(handle) is task for task in self.held_tasks)
+
+    def _iter_timers(self) -> Iterator[asyncio.TimerHandle]:
+        held = self.scheduler.held_actors
+        for timer in self._timers:
+            if not timer.cancelled() and not (_get_actor(timer) in held and _is_client_timeout(timer)):
+                yield timer
+
+    def _run_once(self, is_done: Callable[[], bool] = bool) -> None:
+        """Take one step, or wait for one. `run_forever` calls this too."""
+        scheduler, thread = self.scheduler, ScheduledThread.running[get_ident()]
+        has_threads = len(scheduler.threads) > 1
+        if has_threads and self._ready:
+            scheduler.step(thread)
+        if scheduler.is_over or scheduler.clock.is_exhausted:
+            raise Abandoned
+        handles = self._list_eligible()
+        steps: list[Action] = [partial(self.run_handle, handle) for handle in handles]
+        actors = list(map(_get_actor, handles))
+        timer = self._get_next_timer()
+        if not steps:
+            steps = [partial(self._wait, thread, timer, is_done)]
+        elif self._is_spinning():
+            scheduler.clock.was_hurried = True
+            scheduler.clock.idle_steps -= _STEPS_PER_TIMER
+            steps = [partial(self._expire, timer) if timer else partial(scheduler.clock.advance, 0.0)]
+        elif timer and _is_sleep(timer):
+            steps.append(partial(self._expire, timer))
+            actors.append(SLEEPER)
+        elif timer and scheduler.may_time_out_early and _is_client_timeout(timer):
+            steps.append(partial(self._expire_early, timer))
+        if self._ready or timer or has_threads:
+            steps += self.list_cancellations()
+        is_choice = len(steps) > 1 and not scheduler.is_sequential
+        steps[scheduler.choices.pick(len(steps), actors[: len(steps)]) if is_choice else 0]()
+
+    def _is_spinning(self) -> bool:
+        return self.scheduler.clock.idle_steps > self.scheduler.clock.patience * _STEPS_PER_TIMER
+
+    def _list_eligible(self) -> list[asyncio.Handle]:
+        """Return the ready handles that may run next."""
+        eligible, is_first = [], True
+        for handle in list(self._ready):
+            if handle.cancelled():
+                self._ready.remove(handle)
+            elif self._is_held(handle):
+                continue
+            elif id(handle) in self._starts:
+                eligible.append(handle)
+            elif is_first:
+                eligible.append(handle)
+                is_first = id(handle) in self._yielded
+        return eligible
+
+    def _get_next_timer(self) -> asyncio.TimerHandle | None:
+        while self._timers and self._timers[0].cancelled():
+            del self._timers[0]
+        return next(self._iter_timers(), None)
+
+    def _wait(
+        self, thread: ScheduledThread, timer: asyncio.TimerHandle | None, is_done: Callable[[], bool]
+    ) -> None:
+        def has_work() -> bool:
+            return self.has_ready_handles() or is_done()
+
+        wake_time = _get_wake_time(timer) if timer else inf
+        self.scheduler.wait(thread, has_work, wake_time, is_sleep=timer is not None and _is_sleep(timer))
+        if timer and not has_work():
+            if _is_client_timeout(timer):
+                self.scheduler.on_timeout(_get_actor(timer), False)
+            self._enqueue(timer)
+
+    def _expire_early(self, timer: asyncio.TimerHandle) -> None:
+        self.scheduler.on_timeout(_get_actor(timer), True)
+        self._expire(timer)
+
+    def _expire(self, timer: asyncio.TimerHandle) -> None:
+        self.scheduler.clock.advance(_get_wake_time(timer))
+        self._enqueue(timer)
+
+    def _enqueue(self, timer: asyncio.TimerHandle) -> None:
+        self._timers = [other for other in self._timers if other is not timer]
+        if _is_asyncio_sleep(timer) and not timer.cancelled():
+            timer._run()  # it only wakes the task
+        else:
+            self._ready.append(timer)
+
+    def run_handle(self, handle: asyncio.Handle) -> None:
+        """Run a ready callback."""
+        self._ready.remove(handle)
+        self._yielded.discard(id(handle))
+        self._starts.discard(id(handle))
+        scheduler, thread = self.scheduler, ScheduledThread.running[get_ident()]
+        scheduler.clock.idle_steps += 1
+        if len(scheduler.threads) > 1 or scheduler.lines is not None or scheduler.choices.on_instruction:
+            thread.is_preemptible = len(scheduler.threads) > 1
+            run_traced(thread.trace_call, handle._run)
+            thread.current_line, thread.is_preemptible = None, True
+        elif self.is_discovering:
+            run_traced(scheduler.scope.discover, handle._run)
+        else:
+            handle._run()
+
+
+def create_event_loop(create_real: Callable[[], asyncio.AbstractEventLoop]) -> asyncio.AbstractEventLoop:
+    """Return a new loop, which is a scheduled one if the calling thread is."""
+    thread = ScheduledThread.running.get(get_ident())
+    return ScheduledLoop(thread.scheduler) if thread else create_real()
+
+
+def _get_task(handle: Any) -> object:
+    """Return the task that a callback resumes, or something else if it resumes none."""
+    return getattr(handle._callback, "__self__", None)
+
+
+def _get_actor(handle: Any) -> str:
+    return str(handle._context.get(current_actor, ""))
+
+
+def _is_client_timeout(timer: Any) -> bool:
+    name = getattr(timer._callback, "__name__", "").lower()
+    is_timeout = not _is_asyncio_sleep(timer) and any(word in name for word in _TIMEOUT_WORDS)
+    return is_timeout and _get_actor(timer).startswith("client")
+
+
+def _get_wake_time(timer: asyncio.TimerHandle) -> float:
+    return timer.when() - MONOTONIC_ORIGIN
+
+
+def _is_asyncio_sleep(timer: Any) -> bool:
+    """Return whether `asyncio.sleep` set this timer. If asyncio renames the callback, none is recognised."""
+    return getattr(timer._callback, "__name__", "") == "_set_result_unless_cancelled"
+
+
+def _is_sleep(timer: Any) -> bool:
+    """Return whether a timer is a sleep or the object's periodic work, and so cannot be a timeout."""
+    if _is_asyncio_sleep(timer):
+        return True
+    name = getattr(timer._callback, "__qualname__", "timeout").lower()
+    return not timer._context.get(current_actor) and not any(word in name for word in _TIMEOUT_WORDS)

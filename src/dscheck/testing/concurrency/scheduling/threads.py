@@ -1,0 +1,466 @@
+"""A deterministic thread scheduler: one thread runs at a time, and a schedule decides when to switch."""
+
+from __future__ import annotations
+
+import ctypes
+import inspect
+import os
+import queue
+import sys
+from _thread import allocate_lock
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import Context, ContextVar
+from functools import partial
+from math import inf
+from threading import Thread, get_ident
+from types import FrameType
+from typing import Any, Final
+
+from dscheck.common.errors import ControlFlow, DscheckError
+from dscheck.testing.concurrency.scheduling.schedules import EVENT, SLEEPER, Choices
+from dscheck.testing.concurrency.scheduling.scheduling_points import (
+    ATOMIC_FUNCTIONS,
+    ExecutedLine,
+    TraceScope,
+)
+from dscheck.testing.concurrency.scheduling.virtual_time import VirtualClock
+
+_idle: Final[list[PooledThread]] = []
+os.register_at_fork(after_in_child=_idle.clear)
+
+
+class PooledThread(Thread):
+    """A thread that runs one job at a time, each when its gate is released.
+
+    Threads are reused, because starting one takes longer than running a client.
+    """
+
+    start = Thread.start  # the original, which `own_threads` replaces
+
+    def __init__(self) -> None:
+        super().__init__(name="client", daemon=True)
+        self.gate = allocate_lock()
+        """Released by the scheduler to let this thread run."""
+        self.gate.acquire()
+        self.job: Callable[[], None]
+        self._is_retired = False
+        self.start()
+
+    @classmethod
+    def acquire(cls, job: Callable[[], None]) -> PooledThread:
+        """Return an idle or new thread, which will run `job` when its gate is released."""
+        worker = _idle.pop() if _idle else cls()
+        worker.job = job
+        return worker
+
+    def run(self) -> None:
+        while not self._is_retired:
+            self.gate.acquire()
+            self.job()
+
+    def release(self) -> None:
+        """Return this thread to the pool, unless its job left thread-local data that the next would see."""
+        self._is_retired = sys.version_info >= (3, 13) or any(  # since 3.13 such data cannot be detected
+            str(key).startswith("thread.local") for key in _get_thread_state()
+        )
+        if not self._is_retired:
+            _idle.append(self)
+
+
+_get_thread_state_address: Final = ctypes.PYFUNCTYPE(ctypes.c_void_p)(
+    ("PyThreadState_GetDict", ctypes.pythonapi)
+)
+
+
+def _get_thread_state() -> Any:
+    """Return CPython's per-thread dictionary, which has an entry for each `threading.local` in use."""
+    return ctypes.cast(_get_thread_state_address(), ctypes.py_object).value
+
+
+STUCK_TIMEOUT_SECONDS: Final = 10.0
+"""A thread that takes no step for this long is assumed to be blocked outside the scheduler."""
+_MAX_STEPS: Final = 200_000
+"""A thread that takes more steps is assumed never to finish."""
+_TIME_SLICE_STEPS: Final = 1_000
+"""After this many consecutive steps, other threads get priority, so that spin loops can finish."""
+_QUEUE_READS: Final = (queue.Queue.get.__code__, queue._PySimpleQueue.get.__code__)  # type: ignore[attr-defined]
+"""The functions in which a worker thread begins its next piece of work."""
+
+Action = Callable[[], object]
+
+current_actor: Final[ContextVar[str]] = ContextVar("current_actor", default="")
+"""The name of the running client or thread in reports. A task inherits its creator's."""
+
+
+class Abandoned(ControlFlow):
+    """Unwinds a thread whose run is over."""
+
+
+def never() -> bool:
+    """Return False: the wake-up condition of a sleeping thread."""
+    return False
+
+
+class ScheduledThread:
+    """A thread and its scheduling state.
+
+    Args:
+        scheduler: The scheduler of the run.
+        body: The function to run, or None for the calling thread.
+        is_own: Whether the object under test started the thread.
+    """
+
+    running: Final[dict[int, ScheduledThread]] = {}
+    """The running threads, by thread id."""
+
+    def __init__(self, scheduler: ThreadScheduler, body: Action | None, *, is_own: bool = False) -> None:
+        self.scheduler = scheduler
+        self.is_own = is_own
+        self.actor = f"thread {scheduler.own_count + 1}" if is_own else current_actor.get()
+        self.is_ready: Callable[[], bool] | None = None
+        """The condition that it is blocked on, if any."""
+        self.wake_time = inf
+        """The virtual time at which its sleep or timeout ends."""
+        self.is_asleep = False
+        """Whether `wake_time` ends a sleep, and not a timeout."""
+        self.has_ended = False
+        self.end_lock = allocate_lock()
+        """Held until the thread has ended."""
+        self.end_lock.acquire()
+        self.steps = 0
+        self.current_line: ExecutedLine | None = None
+        """Set only while lines are being logged."""
+        self._resumed_line: ExecutedLine | None = None
+        self.is_preemptible = True
+        """False while it is traced only to log its lines."""
+        self._is_in_atomic_call = False
+        if body is None:
+            self.ident, self.gate = get_ident(), allocate_lock()
+            self.gate.acquire()
+            return
+        caller = self.running.pop(get_ident())  # starting a real thread waits for a real event
+        try:
+            self._worker = PooledThread.acquire(partial(self._run, body))
+        finally:
+            self.running[caller.ident] = caller
+        self.ident, self.gate = self._worker.ident or 0, self._worker.gate
+
+    def _run(self, body: Action) -> None:
+        self.running[self.ident] = self
+        try:
+            if self.is_own or not self.scheduler.is_over:
+                Context().run(body)
+        except BaseException as error:
+            self.scheduler.fail(error)
+        finally:
+            del self.running[self.ident]
+            self._worker.release()
+            self.scheduler.finish(self)
+
+    def wait(
+        self, is_ready: Callable[[], bool], seconds: float | None = None, *, is_sleep: bool = False
+    ) -> bool:
+        """Yield to other threads until `is_ready()` or the timeout, and return `is_ready()`."""
+        wake_time = inf if seconds is None else self.scheduler.clock.now + max(seconds, 0.0)
+        is_timeout = wake_time < inf and not is_sleep and not self.is_own
+        if is_timeout and not is_ready() and self._expires_early(wake_time):
+            return False
+        self.scheduler.wait(self, is_ready, wake_time, is_sleep=is_sleep)
+        if is_ready():  # the timeout may have expired just before
+            return not (is_timeout and self._expires_early(wake_time))
+        if is_timeout:
+            self.scheduler.on_timeout(self.actor, False)
+        return False
+
+    def _expires_early(self, wake_time: float) -> bool:
+        """Let the schedule choose whether the other threads are so slow that a timeout expires."""
+        scheduler = self.scheduler
+        if not scheduler.may_time_out_early or not scheduler.choices.pick(2, [self.actor, EVENT]):
+            return False
+        scheduler.clock.advance(wake_time)
+        scheduler.on_timeout(self.actor, True)
+        return True
+
+    def trace_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
+        """Return the trace function for a new frame, or None if it is not under test. See `sys.settrace`."""
+        del event, argument
+        scheduler, code = self.scheduler, frame.f_code
+        if self._is_in_atomic_call:
+            return None
+        points = scheduler.scope.get_points(frame)
+        if points is None:
+            if scheduler.is_sequential and self.is_own and code in _QUEUE_READS:
+                scheduler.schedule_next(self)
+            if code.co_qualname in ATOMIC_FUNCTIONS:
+                self._is_in_atomic_call = True
+                return self._trace_atomic_call
+            return None
+        steps, reads, writes = points.unconditional, points.reads, points.writes
+        written, lines = scheduler.scope.written_names, scheduler.lines
+        on_instruction = scheduler.choices.on_instruction
+        if sys.version_info >= (3, 12):  # opcode events start only with the function's next call
+            written.add(points.location)
+        if (
+            lines is not None
+            and code.co_flags & inspect.CO_COROUTINE
+            and frame.f_lineno > code.co_firstlineno
+        ):
+            if lines and lines[-1] is self._resumed_line:
+                lines.pop()  # in a chain of awaits, keep only the innermost
+            self._resumed_line = self._log_line(frame, lines)
+
+        def trace_step(frame: FrameType, event: str, _: Any) -> Any:
+            if event == "opcode":
+                offset = frame.f_lasti
+                if self.is_preemptible and (offset in steps or reads.get(offset) in written):
+                    if offset in writes:
+                        written.add(writes[offset])
+                    scheduler.step(self)
+                if on_instruction:
+                    on_instruction(frame, points)
+                if lines:
+                    lines[-1] = lines[-1].add_access(frame, points)
+            elif event == "line" and lines is not None:
+                self._log_line(frame, lines)
+            return trace_step
+
+        frame.f_trace = trace_step  # since Python 3.13, opcode events start only in a frame that has one
+        frame.f_trace_opcodes, frame.f_trace_lines = True, lines is not None
+        return trace_step
+
+    def _trace_atomic_call(self, frame: FrameType, event: str, _: Any) -> Any:
+        self._is_in_atomic_call = event != "return"
+        return self._trace_atomic_call
+
+    def _log_line(self, frame: FrameType, lines: list[ExecutedLine]) -> ExecutedLine:
+        line = ExecutedLine(current_actor.get() or "own task", frame.f_code.co_filename, frame.f_lineno or 0)
+        self.current_line = line
+        lines.append(line)
+        return line
+
+
+def run_traced(trace: Callable[..., Any] | None, function: Callable[..., Any], *args: Any) -> Any:
+    """Call a function with `trace` as the thread's trace function."""
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        return function(*args)
+    finally:
+        sys.settrace(previous)
+
+
+class ThreadScheduler:
+    """Runs threads one at a time: the test's thread, the clients, and those that the object starts.
+
+    Args:
+        scope: The code in which threads may be preempted.
+        clock: The virtual time.
+    """
+
+    def __init__(self, scope: TraceScope, clock: VirtualClock) -> None:
+        self.scope, self.clock = scope, clock
+        self.choices = Choices()
+        """Decides what runs next whenever there are several options."""
+        self.lines: list[ExecutedLine] | None = None
+        """If set, each executed line is appended to it."""
+        self.is_sequential = False
+        """Whether this is a sequential replay, in which threads switch only where they wait."""
+        self.is_over = False
+        """Once this is set, a thread is abandoned at its next wait."""
+        self.failure: BaseException | None = None
+        """An exception that ended the run and is not the outcome of a call."""
+        self.main = ScheduledThread(self, None)
+        self.threads = [self.main]
+        """The clients, then the test's thread, then the object's own."""
+        self.own_count = 0
+        self.background_errors: list[BaseException] = []
+        """The exceptions that ended the object's own threads."""
+        self.resources: dict[object, Any] = {}
+        """Substitutes for objects that outlive the run."""
+        self.may_time_out_early = False
+        """Whether the schedule may let a client's timeout expire while others can run."""
+        self.on_timeout: Callable[[str, bool], None] = lambda actor, is_early: None
+        """Called when a client's timeout expires."""
+        self.held_actors: set[str] = set()
+        """The clients that a reference run has parked. They neither run nor time out."""
+        self._current = self.main
+        self._is_paused = False
+        self._consecutive_steps = 0
+
+    @contextmanager
+    def activate(self) -> Iterator[None]:
+        """Schedule the calling thread during the block. Then end the other threads, and raise any failure."""
+        ScheduledThread.running[self.main.ident] = self.main
+        try:
+            yield
+        except Abandoned:
+            pass
+        finally:
+            self.is_over = True
+            # the current thread goes last, because it may need the others' locks
+            for thread in sorted(self.threads, key=lambda thread: thread is self._current):
+                if thread is not self.main and not thread.has_ended:
+                    if thread is not self._current:
+                        thread.gate.release()
+                    thread.end_lock.acquire(timeout=STUCK_TIMEOUT_SECONDS / 10)
+            del ScheduledThread.running[self.main.ident]
+        if self.failure:
+            raise self.failure from self.failure.__cause__  # hides the Abandoned that ended the block
+
+    def spawn(self, body: Action, *, is_own: bool) -> ScheduledThread:
+        """Add a thread, which starts when it is first scheduled."""
+        if self.is_over:
+            raise Abandoned
+        thread = ScheduledThread(self, body, is_own=is_own)
+        self.threads.insert(len(self.threads) if is_own else self.threads.index(self.main), thread)
+        self.own_count += is_own
+        return thread
+
+    def fail(self, error: BaseException) -> None:
+        """End the run with an exception, which the test's thread raises."""
+        if not self.is_over and not isinstance(error, Abandoned):
+            self.failure, self.is_over = error, True
+
+    def step(self, thread: ScheduledThread) -> None:
+        """Handle a scheduling point, at which `thread` may be preempted."""
+        thread.steps += 1
+        self._consecutive_steps += 1
+        if thread.steps > _MAX_STEPS or (self.is_over and self._consecutive_steps > _TIME_SLICE_STEPS * 2):
+            raise Abandoned
+        if self._consecutive_steps > _TIME_SLICE_STEPS or not self.is_sequential:
+            self.schedule_next(thread)
+
+    def wait(
+        self, thread: ScheduledThread, is_ready: Callable[[], bool], wake_time: float, *, is_sleep: bool
+    ) -> None:
+        """Block `thread` until `is_ready()`, or until the virtual time reaches `wake_time`."""
+        thread.is_ready, thread.wake_time, thread.is_asleep = is_ready, wake_time, is_sleep
+        try:
+            self.schedule_next(thread)
+        finally:
+            thread.is_ready, thread.wake_time = None, inf
+        if self.is_over:
+            raise Abandoned
+
+    def finish(self, thread: ScheduledThread) -> None:
+        """Mark a thread as finished, and schedule the next one."""
+        thread.has_ended = True
+        if not self.is_over:
+            self.schedule_next(thread)
+        elif thread is self._current:
+            self._switch(thread, self.main)
+        thread.end_lock.release()
+
+    def pause(self, until: float, list_more: Callable[[float], Sequence[Action]]) -> None:
+        """Between sequential calls, let the object's own work advance as far as the schedule says.
+
+        Args:
+            until: The virtual time at the end of the pause.
+            list_more: Returns the steps that the event loop can take up to a time.
+        """
+        self._is_paused = True
+        while not self.is_over and not self.clock.is_exhausted:
+            threads = [one for one in self._list_runnable(self.main) if one.is_own and _is_due(one, until)]
+            actions: list[Action] = [
+                *list_more(until),
+                *(partial(self._switch, self.main, one) for one in threads),
+            ]
+            if not actions or (picked := self.choices.pick(len(actions) + 1)) == len(actions):
+                break
+            actions[picked]()
+        self._is_paused = False
+        self.clock.now = until
+
+    def schedule_next(self, thread: ScheduledThread) -> None:
+        """Choose the next thread and switch to it. Returns when `thread`, the caller, is scheduled again."""
+        if self.is_over:
+            return
+        runnable = self._list_runnable(thread)
+        if self._is_paused and self.main.is_ready is None:
+            runnable = [self.main]
+        if not runnable or self.clock.is_exhausted:
+            self.is_over, runnable = True, [self.main]
+        picked = self.choices.pick(len(runnable), list(map(_name_option, runnable))) if runnable[1:] else 0
+        self._switch(thread, runnable[picked])
+
+    def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
+        if chosen.is_ready and not self.is_over and not chosen.is_ready():
+            self.clock.advance(chosen.wake_time)
+        if chosen is thread:
+            if thread.is_ready:
+                self._consecutive_steps = 0
+            return
+        self._consecutive_steps = 0
+        self._current = chosen
+        chosen.gate.release()
+        if thread is self.main:
+            self._watch_others()
+        elif not thread.has_ended:
+            thread.gate.acquire()
+        if self.lines is not None and thread.current_line and not thread.has_ended and not self.is_over:
+            self.lines.append(thread.current_line)
+
+    def _watch_others(self) -> None:
+        """Block the test's thread until its turn. End the run if another is blocked outside the scheduler."""
+        last_count = -1
+        while not self.main.gate.acquire(timeout=STUCK_TIMEOUT_SECONDS / 2):
+            if last_count == (last_count := sum(thread.steps for thread in self.threads)):
+                self.fail(_build_stuck_error(self._current))
+                return
+
+    def _list_runnable(self, current: ScheduledThread) -> list[ScheduledThread]:
+        """Return the threads that may run next: round robin from `current`, then the earliest sleepers.
+
+        A sleeper may wake while other threads are runnable, which models those being slow. Here a timeout
+        expires only if no thread is runnable. `ScheduledThread.wait` offers the earlier expiries.
+        """
+        is_spinning = self._consecutive_steps > _TIME_SLICE_STEPS and current.is_ready is None
+        if is_spinning:  # it goes last, so that the others can make progress
+            first = self.threads.index(current) + 1
+        else:
+            first = 0 if self.is_sequential else self.threads.index(current)
+        runnable: list[ScheduledThread] = []
+        timed: list[ScheduledThread] = []
+        for thread in self.threads[first:] + self.threads[:first]:
+            if thread.has_ended or (thread.actor in self.held_actors and thread is not self.main):
+                continue
+            if thread.is_ready is None or thread.is_ready():
+                runnable.append(thread)
+            elif thread.wake_time < inf:
+                timed.append(thread)
+        if not timed:
+            return runnable
+        timed.sort(key=lambda thread: (thread.wake_time, thread is current))
+        due = max(timed[0].wake_time, self.clock.now)
+        sleepers = [thread for thread in timed if thread.is_asleep and thread.wake_time <= due]
+        if not runnable or self._is_paused:
+            return [*runnable, timed[0], *(thread for thread in sleepers if thread is not timed[0])]
+        if is_spinning and runnable == [current]:
+            return sleepers + runnable
+        return runnable if self.is_sequential else runnable + sleepers
+
+
+def _name_option(thread: ScheduledThread) -> str:
+    """Return what it means to run this thread next. See `Choices.pick`."""
+    if thread.is_ready is None or thread.is_ready():
+        return thread.actor
+    return SLEEPER if thread.is_asleep else EVENT
+
+
+def _is_due(thread: ScheduledThread, time: float) -> bool:
+    return thread.is_ready is None or thread.wake_time <= time or thread.is_ready()
+
+
+def _build_stuck_error(thread: ScheduledThread) -> DscheckError:
+    """Return the error for a thread that is blocked outside the scheduler."""
+    frame = sys._current_frames().get(thread.ident)
+    while frame is not None and thread.scheduler.scope.get_points(frame) is None:
+        frame = frame.f_back
+    location = f"{frame.f_code.co_filename}:{frame.f_lineno}" if frame else "an unknown location"
+    return DscheckError(
+        f"{'a thread of the object' if thread.is_own else 'a client'} has been blocked for "
+        f"{STUCK_TIMEOUT_SECONDS:.0f} s at {location} on something that dscheck cannot schedule: a socket, a "
+        "process, or a thread or a lock created before the test. Create threads and locks inside the test, "
+        "and use test doubles for the rest"
+    )

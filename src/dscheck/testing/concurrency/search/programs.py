@@ -1,0 +1,283 @@
+"""Hypothesis strategies for concurrent programs: a few clients, each with a few method calls."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import is_dataclass
+from functools import partial
+from itertools import product
+from types import NoneType, SimpleNamespace, UnionType
+from typing import Any, Final, Union, get_args, get_origin, get_type_hints
+
+from hypothesis import HealthCheck, Phase, Verbosity, given, reject, settings
+from hypothesis import strategies as st
+from hypothesis.strategies import SearchStrategy
+
+from dscheck.testing.concurrency.objects.members import Member
+from dscheck.testing.concurrency.objects.operations import LAST, Keywords, MethodCall
+
+
+class Gives:
+    """A constant function, for use as an argument: `get_or_compute("a", Gives(1))`.
+
+    Args:
+        value: The value to return, whatever the arguments.
+        later: Return an awaitable that yields to the event loop once before it produces the value.
+    """
+
+    def __init__(self, value: Any, *, later: bool = False) -> None:
+        self._value, self._later = value, later
+
+    def __call__(self, *_: object, **__: object) -> Any:
+        return self._wait() if self._later else self._value
+
+    def __repr__(self) -> str:
+        return f"Gives({self._value!r}, later=True)" if self._later else f"Gives({self._value!r})"
+
+    async def _wait(self) -> Any:
+        await asyncio.sleep(0)
+        return self._value
+
+
+_SMALL_DOMAINS: Final[dict[Any, SearchStrategy[Any]]] = {
+    int: st.integers(0, 2),
+    str: st.sampled_from("ab"),
+    bytes: st.sampled_from([b"a", b"b"]),
+    float: st.sampled_from([0.0, 1.0]),
+}
+"""The domains are small so that clients often use the same key or value."""
+_UNTYPED_VALUES: Final = _SMALL_DOMAINS[int]
+"""For parameters without a usable annotation."""
+_FUNCTION_NAMES: Final = frozenset(
+    {"f", "fn", "func", "function", "callback", "factory", "loader", "creator", "predicate"}
+)
+"""A parameter with such a name and no annotation gets a function."""
+_MAX_NESTING: Final = 3
+_MAX_COMBINED: Final = 3
+"""The enumeration tries all combinations of two values for up to this many arguments."""
+_SIMPLEST: Final = settings(
+    database=None,
+    derandomize=True,
+    phases=[Phase.generate],
+    max_examples=6,
+    deadline=None,
+    suppress_health_check=list(HealthCheck),
+    verbosity=Verbosity.quiet,
+)
+
+
+def build_program_strategy(
+    calls_by_member: Sequence[SearchStrategy[MethodCall]], *, clients: int, calls: int
+) -> SearchStrategy[list[list[MethodCall]]]:
+    """Return a strategy for programs.
+
+    Of many members, a program often uses only a few, so that their calls meet (swarm testing).
+
+    Args:
+        calls_by_member: A strategy for the calls of each member.
+        clients: The maximum number of clients.
+        calls: The maximum number of calls per client.
+    """
+
+    def build(members: Sequence[SearchStrategy[MethodCall]]) -> SearchStrategy[list[list[MethodCall]]]:
+        client = st.lists(st.one_of(*members), min_size=1, max_size=calls)
+        return st.lists(client, min_size=2, max_size=clients)
+
+    if len(calls_by_member) <= 4:
+        return build(calls_by_member)
+    few = st.lists(st.sampled_from(calls_by_member), min_size=2, max_size=4)
+    return build(calls_by_member) | few.flatmap(build)
+
+
+class CallStrategies:
+    """The strategies for the calls of an object's members.
+
+    Args:
+        members: The members, by name.
+        arguments: Strategies for parameters, by name. The default is a few values of the annotated type.
+    """
+
+    def __init__(self, members: Mapping[str, Member], arguments: Mapping[str, SearchStrategy[Any]]) -> None:
+        self.by_member: dict[str, SearchStrategy[MethodCall]] = {}
+        self.examples: dict[str, list[MethodCall]] = {}
+        """A few calls of each member, with colliding arguments. The first is the simplest."""
+        self.skipped: dict[str, str] = {}
+        """The reason for each member that cannot be called."""
+        result_types = {_find_result_type(member.function) for member in members.values()}
+        known_values: dict[SearchStrategy[Any], list[Any]] = {
+            _SMALL_DOMAINS[int]: [0, 1],
+            _SMALL_DOMAINS[str]: ["a", "b"],
+            _SMALL_DOMAINS[bytes]: [b"a", b"b"],
+            _SMALL_DOMAINS[float]: [0.0, 1.0],
+        }
+        for name, member in members.items():
+            try:
+                parts = _build_call_strategies(member.function, arguments, result_types)
+                self.examples[name] = [(name, *values) for values in _combine_values(parts, known_values)]
+                self.by_member[name] = st.tuples(st.just(name), *parts)
+            except Exception as error:  # also from the constructor of an argument
+                reason = str(error).partition("\n")[0][:120]
+                self.skipped[name] = f"its arguments cannot be generated: {reason}"
+
+    def skip(self, name: str, reason: str) -> None:
+        """Stop using a member."""
+        del self.by_member[name]
+        self.skipped[name] = reason
+
+
+def _combine_values(
+    strategies: Sequence[SearchStrategy[Any]], known: dict[SearchStrategy[Any], list[Any]]
+) -> list[tuple[Any, ...]]:
+    """Return combinations of two values of each strategy. `known` caches the values."""
+    for strategy in strategies:
+        if strategy not in known:
+            known[strategy] = _find_values(strategy)
+    domains = [known[strategy] for strategy in strategies]
+    varied = [position for position, values in enumerate(domains) if len(values) > 1]
+    if len(varied) <= _MAX_COMBINED:
+        return list(product(*domains))
+    changes = [[], varied, *([position] for position in varied[: 2 * _MAX_COMBINED])]
+    return [tuple(values[at in changed] for at, values in enumerate(domains)) for changed in changes]
+
+
+def _find_values(strategy: SearchStrategy[Any]) -> list[Any]:
+    """Return the first example of a strategy, which is its simplest, and a short other one if it has any."""
+    examples: dict[str, Any] = {}
+
+    @_SIMPLEST
+    @given(strategy)
+    def collect(value: Any) -> None:
+        examples.setdefault(repr(value), value)
+
+    collect()
+    first, *others = examples
+    return [examples[text] for text in (first, *sorted(others, key=lambda text: (len(text), text))[:1])]
+
+
+def _build_call_strategies(
+    function: Any, arguments: Mapping[str, SearchStrategy[Any]], result_types: set[Any]
+) -> list[SearchStrategy[Any]]:
+    """Return a strategy for each argument of a method. An attribute has none."""
+    if function is None:
+        return []
+    hints = _get_hints(function)
+    parts: list[SearchStrategy[Any]] = []
+    optional: list[SearchStrategy[Any]] = []
+    keywords: dict[str, SearchStrategy[Any]] = {}
+    for parameter in _list_parameters(function):
+        if parameter.name in arguments:
+            strategy = arguments[parameter.name]
+        elif parameter.default is not parameter.empty:
+            optional.append(st.just(parameter.default))  # passed only if a later argument is
+            continue
+        elif parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+            continue
+        else:
+            guess = Callable if parameter.name in _FUNCTION_NAMES else None
+            strategy = _build_value_strategy(hints.get(parameter.name, guess), result_types)
+        if parameter.kind is parameter.KEYWORD_ONLY:
+            keywords[parameter.name] = strategy
+        else:
+            parts += [*optional, strategy]
+            optional = []
+    return [*parts, st.fixed_dictionaries(keywords).map(Keywords)] if keywords else parts
+
+
+def _list_parameters(function: Any) -> list[inspect.Parameter]:
+    """Return the parameters of a bound method. Some decorators' wrappers still show its `self`."""
+    parameters = list(inspect.signature(_find_original(function)).parameters.values())
+    return parameters[1:] if parameters and parameters[0].name == "self" else parameters
+
+
+def _find_original(function: Any) -> Any:
+    """Return the function that a decorator without `functools.wraps` forwards its `*args` to, if any."""
+    for _ in range(_MAX_NESTING):
+        parameters = inspect.signature(function).parameters.values()
+        kinds = [one.kind for one in parameters if one.name != "self"]
+        cells = [cell.cell_contents for cell in getattr(function, "__closure__", None) or ()]
+        inner = [value for value in cells if inspect.isfunction(value)]
+        if kinds[:1] != [inspect.Parameter.VAR_POSITIONAL] or len(inner) != 1:
+            break
+        function = inner[0]
+    return function
+
+
+def _build_value_strategy(annotation: Any, result_types: set[Any], depth: int = 0) -> SearchStrategy[Any]:
+    """Return a strategy for a few values of a type, or for LAST if another method returns that type."""
+    if Callable in (annotation, get_origin(annotation)):
+        result = (get_args(annotation) or (None,))[-1]
+        is_awaited = (get_origin(result) or result) in (Awaitable, Coroutine)
+        value_type = (get_args(result) or (None,))[-1] if is_awaited else result
+        return _build_value_strategy(value_type, result_types).map(partial(Gives, later=is_awaited))
+    is_unconstrained = {annotation, get_origin(annotation)} & {Any, object, Hashable}
+    if is_unconstrained or not (isinstance(annotation, type) or get_origin(annotation)):
+        return _UNTYPED_VALUES
+    if annotation in _SMALL_DOMAINS:
+        return _SMALL_DOMAINS[annotation]
+    if get_origin(annotation) in (Union, UnionType):
+        return st.one_of(
+            *(
+                st.none() if member is NoneType else _build_value_strategy(member, result_types, depth)
+                for member in get_args(annotation)
+            )
+        )
+    if annotation in result_types:
+        return st.just(LAST)
+    return (
+        _build_compound_strategy(annotation, depth + 1) if depth < _MAX_NESTING else st.from_type(annotation)
+    )
+
+
+def _build_compound_strategy(annotation: Any, depth: int) -> SearchStrategy[Any]:
+    """Return a strategy for collections and records that are made of a few small values."""
+    build = partial(_build_value_strategy, result_types=set(), depth=depth)
+    origin = get_origin(annotation) or annotation
+    first, second, *_ = (*get_args(annotation), Any, Any)  # a missing type argument is Any
+    if origin in (list, Sequence, Iterable, Collection, set, frozenset):
+        return st.lists(build(first), min_size=1, max_size=2).map(
+            origin if origin in (set, frozenset) else list
+        )
+    if origin in (dict, Mapping):
+        return st.dictionaries(build(first), build(second), min_size=1, max_size=2)
+    if is_dataclass(annotation) or hasattr(annotation, "model_fields"):
+        hints, parameters = _get_hints(annotation), inspect.signature(annotation).parameters.values()
+        required = (one.name for one in parameters if one.default is one.empty and one.name in hints)
+        fields = st.fixed_dictionaries({name: build(hints[name]) for name in required})
+        return fields.map(partial(_construct, annotation))
+    return st.from_type(annotation)
+
+
+def _construct(cls: Any, fields: Mapping[str, Any]) -> Any:
+    try:
+        return cls(**fields)
+    except ValueError:  # the class validates its fields
+        reject()
+
+
+def _find_result_type(function: Any) -> Any:
+    """Return a method's annotated result type, or None if it is missing or a primitive type."""
+    result = _get_hints(function).get("return")
+    types = (
+        [member for member in get_args(result) if member is not NoneType] if get_origin(result) else [result]
+    )
+    return (
+        types[0] if len(types) == 1 and types[0] not in (*_SMALL_DOMAINS, bool, None, NoneType, Any) else None
+    )
+
+
+def _get_hints(function: Any) -> dict[str, Any]:
+    """Return the annotations that can be evaluated. Others may use names imported only for type checking."""
+    with suppress(Exception):
+        function = function if isinstance(function, type) else inspect.unwrap(_find_original(function))
+        return get_type_hints(function)
+    hints: dict[str, Any] = {}
+    with suppress(Exception):
+        for name, annotation in function.__annotations__.items():
+            with suppress(Exception):
+                hints |= get_type_hints(
+                    SimpleNamespace(__annotations__={name: annotation}), function.__globals__
+                )
+    return hints

@@ -1,0 +1,177 @@
+"""Statistics over all schedules of a test, for its account."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import combinations
+from textwrap import shorten
+from typing import NamedTuple
+
+from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import plural
+from dscheck.testing.concurrency.objects.operations import (
+    EXIT,
+    IN_PLACE_OPERATORS,
+    ITERATE,
+    LAST,
+    SETTER,
+    CallRecord,
+)
+
+
+class Coverage(NamedTuple):
+    """How much of the enumeration was done. A case is two calls in a state, of which one is preempted."""
+
+    pairs: int
+    """The pairs of members whose likeliest preemptions ran, for each path of either that was seen."""
+    all_pairs: int
+    cases: int
+    all_cases: int
+    states: int
+    all_states: int
+
+    @property
+    def is_complete(self) -> bool:
+        return self.cases == self.all_cases and self.states == self.all_states
+
+    def __str__(self) -> str:
+        return (
+            f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods in their likeliest cases; "
+            f"{self.cases:,} of {plural(self.all_cases, 'case')} in full, "
+            f"from {self.states:,} of {plural(self.all_states, 'state')}"
+        )
+
+
+class CallStatistics:
+    """Counts of programs, schedules, calls, exceptions and overlapping pairs of calls."""
+
+    def __init__(self) -> None:
+        self.programs = 0
+        self.schedules = 0
+        self.undecided = 0
+        """The schedules whose results could be neither reproduced nor refuted."""
+        self._overlaps = 0
+        self._calls: Counter[str] = Counter()
+        self._raised: Counter[str] = Counter()
+        self._blocked: Counter[str] = Counter()
+        self._last_errors: dict[str, BaseException] = {}
+        self._first_results: dict[str, str] = {}
+        self._results_vary = False
+        self._has_values = False
+
+    def add(self, operations: Sequence[CallRecord]) -> None:
+        """Count the operations of one schedule, given in invocation order."""
+        self.schedules += 1
+        made = [operation for operation in operations if operation.result is not LAST]
+        for operation in made:
+            name = operation.call[0]
+            self._calls[name] += 1
+            self._blocked[name] += operation.completed is None
+            self._has_values |= operation.result is not None or name == EXIT
+            if operation.error is not None:
+                self._raised[name] += 1
+                self._last_errors[name] = operation.error
+            if not self._results_vary and not operation.was_cancelled:
+                first = self._first_results.setdefault(repr(operation.call), operation.outcome_text)
+                self._results_vary = first != operation.outcome_text
+        self._overlaps += sum(
+            first.completed is None
+            or second.invoked < first.completed
+            or (second.call[0] == EXIT and first.client != second.client and _is_inside(first, second, made))
+            for first, second in combinations(made, 2)
+        )
+
+    @property
+    def always_raised(self) -> dict[str, BaseException]:
+        """The last error of each method that raised in every call."""
+        errors = self._last_errors.items()
+        return {name: error for name, error in errors if self._raised[name] == self._calls[name]}
+
+    def build_account(
+        self, members: Iterable[str], *, are_tasks: bool, has_own_work: bool, checks_itself: bool
+    ) -> Account:
+        """Return the account of the test.
+
+        Args:
+            members: The names that clients were to use.
+            are_tasks: Whether clients were only ever asyncio tasks.
+            has_own_work: Whether the object's own threads or tasks ran beside the calls.
+            checks_itself: Whether a call could have shown a fault by raising or blocking.
+        """
+        calls, raised = self._calls.total(), self._raised.total()
+        doubt = self._find_failing_calls()
+        if not doubt and not self._overlaps and not has_own_work:
+            remedy = (
+                "clients are tasks, because the test or a method is `async def`, and no `await` had to wait: "
+                "let test doubles `await asyncio.sleep(0)`"
+                if are_tasks
+                else "threads switch only in Python code; trace= adds modules of the standard library"
+            )
+            doubt = Doubt("no two calls overlapped", remedy)
+        if not doubt and not (self._has_values or self._results_vary or checks_itself):
+            doubt = Doubt(
+                "every call returned None", "add a method that returns the state, or name it in methods="
+            )
+        parts = {"raised": raised, "overlapping pairs": self._overlaps}
+        if blocked := self._blocked.total():
+            parts["blocked forever as in a sequential run"] = blocked
+        return Account(
+            left_out=tuple(self._list_omissions(members)),
+            exercised=(
+                Exercise("program", self.programs),
+                Exercise("schedule", self.schedules),
+                Exercise("call", calls, parts),
+            ),
+            untested=(doubt,) if doubt else (),
+        )
+
+    def _find_failing_calls(self) -> Doubt | None:
+        calls, raised = self._calls.total(), self._raised.total()
+        remedy = "annotate the parameters, or give strategies, as in arguments={'size': st.integers(1, 3)}"
+        if calls and raised == calls:
+            name, error = next(iter(self._last_errors.items()))
+            reason = f"every call raised an exception (for example, {name} raised {error!r})"
+            return Doubt(reason, f"return an object that works in any thread or task, {remedy}")
+        if calls and raised + self._blocked.total() == calls:
+            return Doubt("no call returned", "use test doubles for what the calls wait for")
+        failing = [
+            (name, error)
+            for name, error in self.always_raised.items()
+            if not (name.endswith(SETTER) or name in (ITERATE, *IN_PLACE_OPERATORS))
+        ]
+        if failing and not self._results_vary:
+            name, error = failing[0]
+            reason = (
+                f"every call of {name} raised {error!r}, and the results of the other calls never changed"
+            )
+            return Doubt(reason, f"{remedy}, or leave it out with exclude=")
+        return None
+
+    def _list_omissions(self, members: Iterable[str]) -> Iterator[Omission]:
+        errors = self.always_raised
+        for name in members:
+            count = self._calls[name]
+            if name in errors:
+                yield Omission(f"method {name}", count, f"it always raised {_describe(errors[name])}")
+            elif count == self._blocked[name]:
+                yield Omission(
+                    f"method {name}", count, "it never returned" if count else "it was never called"
+                )
+        if self.undecided:
+            reason = "waiting calls, or the object's threads or tasks, have too many orders to compare"
+            is_much = self.undecided * 10 > self.schedules
+            yield Omission(f"{self.undecided:,} schedules", self.undecided, reason, "set calls=2", is_much)
+
+
+def _describe(error: BaseException) -> str:
+    """Return the class of an error, and its message if that may show a mistake in the code or the test."""
+    name = type(error).__name__
+    is_mistake = isinstance(error, NameError | AttributeError | TypeError | ImportError)
+    return f"{name}: {shorten(str(error), 120)}" if is_mistake else name
+
+
+def _is_inside(call: CallRecord, exit_call: CallRecord, operations: Sequence[CallRecord]) -> bool:
+    """Return whether a call that precedes the end of a `with` block began inside the block."""
+    entry = next(one for one in operations if (one.client, one.index) == (exit_call.client, exit_call.index))
+    return entry.invoked < call.invoked
