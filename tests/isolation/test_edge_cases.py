@@ -9,6 +9,7 @@ import pytest
 from brute.isolation import find_satisfied_levels
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import (
+    Order,
     canonicalize,
     find_violated_levels,
     get_level_name,
@@ -27,12 +28,12 @@ PARTLY_FORBIDDEN = {
 """These levels and all stronger ones forbid only some forms of these anomalies, and report only those."""
 
 
-def split_order_suffix(name: str) -> tuple[str, str]:
-    """Return an anomaly's name without its order suffix, and the corresponding level prefix."""
-    for suffix, variant in (("-session", "strong-session-"), ("-realtime", "strong-")):
+def split_order_suffix(name: str) -> tuple[str, Order]:
+    """Return an anomaly's name without its order suffix, and the order."""
+    for suffix, order in (("-session", Order.SESSION), ("-realtime", Order.REAL_TIME)):
         if name.endswith(suffix):
-            return name.removesuffix(suffix), variant
-    return name, ""
+            return name.removesuffix(suffix), order
+    return name, Order.NONE
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -51,11 +52,11 @@ def test_verdicts_match_the_oracle_and_anomalies_fit_the_levels(kind: str) -> No
         for result in results:
             implied = {result.level, *list_implied(result.level)}
             for anomaly in result.anomalies:
-                name, variant = split_order_suffix(anomaly.name)
+                name, order = split_order_suffix(anomaly.name)
                 forbidding = find_violated_levels(anomaly.name, anomaly.everyday)
                 assert not forbidding & expected, (anomaly.name, sorted(forbidding & expected), context)
                 partly_forbidding = {
-                    get_level_name(base, variant) for base, names in PARTLY_FORBIDDEN.items() if name in names
+                    get_level_name(base, order) for base, names in PARTLY_FORBIDDEN.items() if name in names
                 }
                 assert (forbidding | partly_forbidding) & implied, (result.level, anomaly, context)
     assert decided > 0.8 * checked

@@ -9,10 +9,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dscheck import _engine
-from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, canonicalize
-from dscheck.consistency.isolation.registers.cycles import Case
+from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, Order, canonicalize
+from dscheck.consistency.isolation.registers.cycles import Case, list_cases
 from dscheck.consistency.isolation.registers.explanations import Link
 from dscheck.consistency.isolation.registers.facts import TransactionFacts, extract_facts
+from dscheck.consistency.isolation.registers.unordered import ENGINE_ORDERS
 from dscheck.histories.history import OK, History
 from isolation.generators import generate_history, generate_two_value_history
 from sampling import scale_count
@@ -22,14 +23,16 @@ SEARCHED_LEVELS = [
     for variant in ("", "strong-session-", "strong-")
     for level in ("prefix", "parallel-snapshot", "snapshot-isolation", "serializable")
 ]
-Order = tuple[int, int, int]
+WriteOrder = tuple[int, int, int]
 
 
 Source = tuple[int, int, int]
 """Reader, key and writer."""
 
 
-def is_valid_link(transactions: TransactionFacts, link: Link, orders: set[Order], reads: set[Source]) -> bool:
+def is_valid_link(
+    transactions: TransactionFacts, link: Link, orders: set[WriteOrder], reads: set[Source]
+) -> bool:
     """Whether an edge follows from the history, the given write orders and the given reads-from."""
     source, target, kind, key, _ = link
     history, rows, facts = transactions.history, transactions.rows, transactions.facts
@@ -50,7 +53,7 @@ def is_valid_link(transactions: TransactionFacts, link: Link, orders: set[Order]
 
 
 def is_forbidden_cycle(
-    transactions: TransactionFacts, level: str, cycle: list[Link], orders: set[Order], reads: set[Source]
+    transactions: TransactionFacts, level: str, cycle: list[Link], orders: set[WriteOrder], reads: set[Source]
 ) -> bool:
     """Whether these edges are valid, form a cycle, and have a shape that the level forbids."""
     kinds = [link[2] for link in cycle]
@@ -119,7 +122,7 @@ def find_possible_writers(
         in_time = history.returned[rows[a]] < history.invoked[rows[b]]
         is_committed = history.outcome[rows[a]] == OK
         return is_committed and bool(
-            (level.order != "nothing" and is_session) or (level.order == "time" and in_time)
+            (level.order is not Order.NONE and is_session) or (level.order is Order.REAL_TIME and in_time)
         )
 
     certain, ambiguous = set(facts.reads), dict[tuple[int, int, int], list[int]]()
@@ -136,7 +139,7 @@ def find_possible_writers(
     return certain, ambiguous
 
 
-def covers(cases: list[set[Order]]) -> bool:
+def covers(cases: list[set[WriteOrder]]) -> bool:
     """Whether every way to order the writers is one of the cases."""
     if any(not case for case in cases):
         return True
@@ -168,10 +171,10 @@ def check_proofs(history: History) -> None:
     transactions = extract_facts(history)
     for name in SEARCHED_LEVELS:
         level = LEVELS[canonicalize(name)]
-        outcome = _engine.check_strong_level(transactions.facts, level.base, level.order)
+        outcome = _engine.check_strong_level(transactions.facts, level.base, ENGINE_ORDERS[level.order])
         if outcome.verdict == "violated":
             assert outcome.minimal
-            assert is_proof(transactions, level, outcome.cases), (
+            assert is_proof(transactions, level, list_cases(outcome)), (
                 name,
                 outcome.cases,
                 transactions.facts.reads,

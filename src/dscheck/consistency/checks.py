@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from typing import Final
 
 import numpy as np
@@ -104,10 +103,9 @@ class HistoryChecks:
         if self.history.final is not None and not self.history.ordered_in_time:
             # without real time, the default level lets a final read come before any write
             level = _LEVELS_OF_FINAL_READS.get(self.datatype, "eventual")
-            with suppress(DscheckError):  # it does not apply to the data type
-                results += (
-                    [] if level in (one.level for one in results) else self._check_levels([resolve(level)])
-                )
+            if all(result.level != level for result in results):
+                with suppress(DscheckError):  # it does not apply to the data type
+                    results += self._check_levels([resolve(level)])
         return results
 
     def _check_all(self) -> list[LevelResult]:
@@ -160,7 +158,7 @@ class HistoryChecks:
     def _list_isolation_levels(self) -> list[str]:
         """Return the isolation levels, and the related ones, that the history can decide."""
         if self.history.micro is None:
-            return [*(bank.BANK_LEVELS if bank.is_bank(self.history) else ()), *LEVELS]
+            return [*bank.BANK_LEVELS, *LEVELS] if bank.is_bank(self.history) else list(LEVELS)
         timed = self.history.ordered_in_time
         claimed = timestamps.LEVELS if isolation.has_usable_timestamps(self.history) else ()
         names = [*LEVELS, *claimed]
@@ -172,11 +170,9 @@ class HistoryChecks:
                 (name, Family.DELIVERIES if name in deliveries.ISOLATION else level_family)
                 for name, level_family in requested
             ]
-        if (
-            any(level_family is Family.TRANSACTIONS for _, level_family in requested)
-            and not self._state.decisions.is_transactional
-        ):
-            name = next(name for name, level_family in requested if level_family is Family.TRANSACTIONS)
+        isolation_levels = [name for name, family in requested if family is Family.TRANSACTIONS]
+        if isolation_levels and not self._state.decisions.is_transactional:
+            name = isolation_levels[0]
             raise DscheckError(
                 f"{self.history.name} has operations on a {self.datatype}, but {name} applies only to "
                 f"transactions: request linearizable, or leave {format_option('consistency')} out"
@@ -184,8 +180,11 @@ class HistoryChecks:
         results: list[LevelResult] = []
         for family in Family:
             names = [name for name, level_family in requested if level_family is family]
-            for part in ([name] for name in names) if family is Family.OBJECTS else [names] if names else []:
-                results += self._check_or_abort(family, part)
+            if family is Family.OBJECTS:  # its checker takes one level at a time
+                for name in names:
+                    results += self._check_or_abort(family, [name])
+            elif names:
+                results += self._check_or_abort(family, names)
         return results
 
     def _check_or_abort(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
@@ -229,12 +228,16 @@ class HistoryChecks:
 
     def _run(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
         """Run a family's checker with what is known of the beginning and of the end of the history."""
+        # Without real time, only the marks show that the final reads came after all other operations.
         has_marks_only = history.final is not None and not history.ordered_in_time and self.datatype != "log"
         if has_marks_only and (late := [name for name in names if name in final_reads.LEVELS]):
             others = [name for name in names if name not in late]
             results = self._run(family, final_reads.place_last(history), late)
-            results += self._run(family, history, others) if others else []
+            if others:
+                results += self._run(family, history, others)
             return sorted(results, key=lambda result: names.index(result.level))
+        # Unknown initial values need a search, except for two checkers: that of linearizability handles
+        # them itself, with a prelude, and availability does not depend on them.
         has_prelude = names[0] == "linearizable" and history.micro is None
         is_independent = all(name.startswith(availability.LEVEL) for name in names)
         if not self._state.decisions.is_initial_unknown or has_prelude or is_independent:
@@ -248,8 +251,9 @@ class HistoryChecks:
     def _run_checker(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
         match family:
             case Family.OBJECTS:
-                check = partial(self._check_object, names[0])
-                return bank.check_as_object(history, check) if self.datatype == "bank" else check(history)
+                if self.datatype == "bank":
+                    return bank.check_as_object(history, lambda filled: self._check_object(names[0], filled))
+                return self._check_object(names[0], history)
             case Family.TRANSACTIONS:  # the checker of a bank interprets it in several ways
                 return isolation.check(
                     self._state.recorded if history.micro is None else history, names, self.limits

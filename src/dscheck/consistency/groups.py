@@ -29,3 +29,13 @@ def reduce_groups(extreme: np.ufunc, values: _Numbers, groups: _Numbers, *, at: 
     reduced = np.full(count, bounds.max if extreme is np.minimum else bounds.min)
     extreme.at(reduced, groups, values)
     return reduced[at]
+
+
+def running_max_by_group(values: _Numbers, groups: _Numbers) -> _Numbers:
+    """Return the running maximum of values that are not negative, starting again in each group.
+
+    The groups must be in ascending order.
+    """
+    # With this offset, every value exceeds all values of the earlier groups.
+    offset: _Numbers = groups * (values.max(initial=0) + 1)
+    return np.maximum.accumulate(values + offset) - offset

@@ -1,11 +1,11 @@
 """The result of checking one consistency level: its verdict, anomalies and witnesses.
 
-The fields of these classes are also the fields of the JSON output.
+The fields of `LevelResult` and of its parts are also the fields of the JSON output.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sized
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
@@ -13,6 +13,12 @@ from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.verdict import Verdict
 
+TIME_LIMIT_REASON: Final = "the time limit was reached"
+INTERRUPT_REASON: Final = "it was interrupted"
+TRUNCATED_REASON: Final = "the rest of the history is missing"
+MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
+ABORT_EXCEPTIONS: Final = (KeyboardInterrupt, MemoryError)
+"""The exceptions that abort a check. Results obtained before them remain valid."""
 _NO_ACCOUNT: Final = Account()
 
 
@@ -109,6 +115,37 @@ class LevelResult:
         return {"promise": data.pop("level"), **data}
 
 
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """What one algorithm found. Its caller adds the level and the coverage, to make a `LevelResult`."""
+
+    anomalies: tuple[Anomaly, ...] = ()
+    """The level is violated if there are any."""
+    stop: str | None = None
+    """The limit that stopped the check: `time` or `memory`."""
+    doubt: str | None = None
+    """The reason why a finished check is inconclusive: some algorithms are incomplete."""
+    measures: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def verdict(self) -> Verdict:
+        return choose_verdict(self.anomalies, self.reason)
+
+    @property
+    def reason(self) -> str:
+        """The reason for an undecided verdict; empty otherwise."""
+        if self.stop:
+            return f"stopped by the {self.stop} limit"
+        return self.doubt or ""
+
+
+def choose_verdict(anomalies: Sized, doubts: Sized) -> Verdict:
+    """Return the verdict of a check. An anomaly proves a violation whatever the doubts are."""
+    if anomalies:
+        return Verdict.VIOLATED
+    return Verdict.UNDECIDED if doubts else Verdict.HOLDS
+
+
 def merge_accounts(account: Account, results: Iterable[LevelResult]) -> Account:
     """Add the accounts of these results to `account`, counting an omission once even if several levels report
     it.
@@ -146,10 +183,6 @@ def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> Level
     )
 
 
-ABORT_EXCEPTIONS: Final = (KeyboardInterrupt, MemoryError)
-"""The exceptions that abort a check. Results obtained before them remain valid."""
-
-
 def describe_abort(error: KeyboardInterrupt | MemoryError) -> str:
     """Return why a check was aborted: a limit, which its exception names, or Ctrl-C."""
     return (
@@ -163,35 +196,4 @@ def append_doubts(covered: str, doubts: Iterable[str]) -> str:
     return f"{covered}; undecided because {reasons}" if reasons else covered
 
 
-TIME_LIMIT_REASON: Final = "the time limit was reached"
-INTERRUPT_REASON: Final = "it was interrupted"
-TRUNCATED_REASON: Final = "the rest of the history is missing"
-MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
-
 aliases.names(__name__, {"Judgement": "LevelResult"})
-
-
-@dataclass(frozen=True, slots=True)
-class Finding:
-    """The outcome of a check in which every read has a single source."""
-
-    anomalies: tuple[Anomaly, ...] = ()
-    """The level is violated if there are any."""
-    stop: str | None = None
-    """The limit that stopped the check: `time` or `memory`."""
-    doubt: str | None = None
-    """The reason why a finished check is inconclusive: some algorithms are incomplete."""
-    measures: Mapping[str, Any] = field(default_factory=dict)
-
-    @property
-    def verdict(self) -> Verdict:
-        if self.anomalies:
-            return Verdict.VIOLATED
-        return Verdict.UNDECIDED if self.stop or self.doubt else Verdict.HOLDS
-
-    @property
-    def reason(self) -> str:
-        """The reason for an undecided verdict; empty otherwise."""
-        if self.stop:
-            return f"stopped by the {self.stop} limit"
-        return self.doubt or ""

@@ -66,11 +66,13 @@ IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
     **sessions.IMPLICATIONS,
     **deliveries.IMPLICATIONS,
     "linearizable": (
-        *("sequentially-consistent", "strict-serializable"),
+        "sequentially-consistent",
+        "strict-serializable",
         *sessions.IMPLICATIONS["linearizable"],
     ),
     "sequentially-consistent": (
-        *("coherent", "strong-session-serializable"),
+        "coherent",
+        "strong-session-serializable",
         *sessions.IMPLICATIONS["sequentially-consistent"],
     ),
 }

@@ -27,6 +27,8 @@ _MAX_CITATION_CHARS: Final = 100
 _MAX_NAME_CHARS: Final = 40
 _VOID_FUNCTIONS: Final = list_names(lambda one: not (one.needs_argument or one.needs_result), synonyms=False)
 """Functions that need neither an argument nor a result."""
+_MAX_COMPARED_VALUES: Final = 10_000
+"""A sample is enough: a client that records one value as a string records all of them that way."""
 _BINARY_FORMATS: Final = ("dbcop", "cobra")
 """Formats that have records instead of lines."""
 
@@ -169,10 +171,6 @@ def find_first_difference(text: str, other: str) -> Span:
     return (0, 0)
 
 
-_MAX_COMPARED_VALUES: Final = 10_000
-"""A sample is enough: a client that records one value as a string records all of them that way."""
-
-
 def explain_look_alike(history: History, value: Any) -> str:
     """Return advice if a different value that prints like `value` was written; otherwise an empty string."""
     appearance = _normalise(value)
@@ -204,5 +202,8 @@ def _normalise(value: Any) -> Decimal | str | None:
 
 
 def _format_with_type(value: Any) -> str:
-    kind = "string" if isinstance(value, str) else "boolean" if isinstance(value, bool) else "number"
-    return f"the {kind} {format_value(value)}"
+    if isinstance(value, str):
+        return f"the string {format_value(value)}"
+    if isinstance(value, bool):
+        return f"the boolean {format_value(value)}"
+    return f"the number {format_value(value)}"

@@ -29,12 +29,12 @@ Check = Callable[[History, Sequence[str]], list[LevelResult]]
 
 _HARMLESS: Final = frozenset(
     {
-        *("ack", "acknowledge", "commit", "assign", "subscribe", "unsubscribe", "seek", "crash"),
-        *("debugtopicpartitions", "peek", "size", "length", "stats", "connect", "disconnect", "reconnect"),
-        *("ping", "heartbeat", "sleep", "noop", "wait", "await", "health", "healthcheck", "status"),
-        *("compact", "vacuum", "analyze", "checkpoint", "snapshot", "backup", "gc", "sync", "fsync"),
+        "ack", "acknowledge", "commit", "assign", "subscribe", "unsubscribe", "seek", "crash",
+        "debugtopicpartitions", "peek", "size", "length", "stats", "connect", "disconnect", "reconnect",
+        "ping", "heartbeat", "sleep", "noop", "wait", "await", "health", "healthcheck", "status",
+        "compact", "vacuum", "analyze", "checkpoint", "snapshot", "backup", "gc", "sync", "fsync",
     }
-)
+)  # fmt: skip
 """Functions that neither add, deliver nor remove data."""
 _OTHER_READS: Final = frozenset({"finalread", "scan"})
 """Reads that no data type declares."""

@@ -319,7 +319,9 @@ def _tests_a_rollback(history: History, specification: Specification) -> bool:
         later = later & (history.key == history.key[row]) if specification.keyed else later
         with suppress(Exception):  # `step` need not accept the arguments of a failed call
             after = specification.step(specification.initial(), build_call(history, row, specification))
-            states = after.states if isinstance(after, OneOf) else () if after is REFUSED else (after,)
+            if after is REFUSED:
+                continue
+            states = after.states if isinstance(after, OneOf) else (after,)
             for other in np.flatnonzero(later)[:_MAX_ROLLBACK_TRIALS].tolist():
                 call = build_call(history, other, specification)
                 if any(specification.step(state, call) in (REFUSED, OneOf(())) for state in states):
@@ -355,13 +357,17 @@ def _list_accesses(history: History, datatype: str, part: slice, left_out: Rows 
         return _Accesses(np.repeat(rows, np.diff(offsets)), np.where(kind == SCAN, NIL, key), reads, ~reads)
     rows = rows if left_out is None else rows[~left_out[part]]
     adding = [one.name for one in declared_functions(datatype).values() if one.effect is Effect.WRITE]
-    kinds = (_list_acknowledged_functions(history, datatype), adding, ("txn",))
-    silent, writes, batches = (np.isin(history.functions, names)[history.function[rows]] for names in kinds)
-    reads = ~silent
-    for index in np.flatnonzero(batches).tolist() if datatype == "log" else ():
-        steps = history.values.value(int(history.argument[rows[index]]))
-        step_kinds = {step[0] for step in steps} if are_steps(steps) else set()
-        reads[index], writes[index] = "poll" in step_kinds, "send" in step_kinds
+
+    def mark_calls(names: list[str]) -> Rows:
+        return np.isin(history.functions, names)[history.function[rows]]
+
+    reads = ~mark_calls(_list_acknowledged_functions(history, datatype))
+    writes = mark_calls(adding)
+    if datatype == "log":
+        for index in np.flatnonzero(mark_calls(["txn"])).tolist():
+            steps = history.values.value(int(history.argument[rows[index]]))
+            step_kinds = {step[0] for step in steps} if are_steps(steps) else set()
+            reads[index], writes[index] = "poll" in step_kinds, "send" in step_kinds
     return _Accesses(rows, history.key[rows], reads, writes)
 
 

@@ -32,8 +32,11 @@ class BoundedLevel:
     """t in nanoseconds: a read returns a value that was current within the last t."""
 
     def __str__(self) -> str:
-        bounds = [f"k={self.versions}"] * (self.versions is not None)
-        bounds += [f"t={_format_exact(self.time)}"] if self.time is not None else []
+        bounds = []
+        if self.versions is not None:
+            bounds.append(f"k={self.versions}")
+        if self.time is not None:
+            bounds.append(f"t={_format_exact(self.time)}")
         return f"{self.name}:{','.join(bounds)}" if bounds else self.name
 
 

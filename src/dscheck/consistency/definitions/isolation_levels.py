@@ -12,7 +12,27 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Final
+
+
+class Order(StrEnum):
+    """The order that a level respects besides the data dependencies. Its value is the kind of its edges."""
+
+    NONE = ""
+    SESSION = "session"
+    REAL_TIME = "real-time"
+
+
+WEAKER_ORDERS: Final[Mapping[Order, tuple[Order, ...]]] = {
+    Order.NONE: (),
+    Order.SESSION: (Order.NONE,),
+    Order.REAL_TIME: (Order.NONE, Order.SESSION),
+}
+"""A level that respects an order also respects these."""
+LEVEL_PREFIXES: Final = {Order.NONE: "", Order.SESSION: "strong-session-", Order.REAL_TIME: "strong-"}
+_ANOMALY_SUFFIXES: Final = {Order.REAL_TIME: "-realtime", Order.SESSION: "-session"}
+"""The ending of an anomaly's name if its cycle needs this order; the stronger order first."""
 
 BASES: Final = (
     "serializable",
@@ -27,7 +47,6 @@ BASES: Final = (
     "read-uncommitted",
 )
 """From strong to weak, where comparable."""
-VARIANTS: Final = ("strong-", "strong-session-", "")
 BASES_WITH_SESSIONS: Final = ("parallel-snapshot", "prefix", "causal")
 """Base levels whose plain variant includes session order."""
 ITEM_BASES: Final = (
@@ -51,6 +70,7 @@ _WEAKER: Final = {
     "read-committed": ("read-uncommitted",),
     "read-uncommitted": (),
 }
+"""The base levels that each base level implies directly."""
 _FORBIDDEN: Final[Mapping[str, tuple[str, ...]]] = {
     "read-uncommitted": ("garbage", "G0"),
     "read-committed": ("committed", "G0", "G1c"),
@@ -63,19 +83,37 @@ _FORBIDDEN: Final[Mapping[str, tuple[str, ...]]] = {
     "repeatable-read": ("committed", "G0", "G1c", "lost-update", "item"),
     "serializable": ("committed", "G0", "G1c", "lost-update", "G-single", "G-nonadjacent", "G2-item", "G2"),
 }
+"""The shapes of anomaly that each base level forbids.
+
+A shape is a class of cycles that the engine can search for. There are two exceptions, which need no cycle:
+"garbage" is a read of a value that was never written, and "committed" is any other invalid read, such as G1a.
+"""
+_SHAPES_WITHOUT_ORDER: Final = ("garbage", "committed", "monotonic", "lost-update")
+"""The shapes that contain no session or real-time edge."""
 _VIOLATING_ANOMALIES: Final[Mapping[str, frozenset[str]]] = {
     "read-uncommitted": frozenset({"garbage read", "G0"}),
     "read-committed": frozenset(
         {
-            *("G1a", "G1b", "G1c", "internal", "future read", "dirty update", "cyclic versions"),
-            *("lost element", "duplicate elements", "incompatible order"),
+            "G1a",
+            "G1b",
+            "G1c",
+            "internal",
+            "future read",
+            "dirty update",
+            "cyclic versions",
+            "lost element",
+            "duplicate elements",
+            "incompatible order",
         }
     ),
     "monotonic-atomic-view": frozenset({"OTV"}),
     "read-atomic": frozenset(
         {
-            *("fractured reads", "fractured read", "non-repeatable read"),
-            *("stale read", "stale read within a session"),
+            "fractured reads",
+            "fractured read",
+            "non-repeatable read",
+            "stale read",
+            "stale read within a session",
         }
     ),
     "causal": frozenset({"causality violation"}),
@@ -88,10 +126,9 @@ _VIOLATING_ANOMALIES: Final[Mapping[str, frozenset[str]]] = {
     "serializable": frozenset({"G2"}),
 }
 """The anomalies, by formal or common name, that violate a level in whatever form they occur."""
-_ORDERS: Final = {"": ("",), "strong-session-": ("", "session"), "strong-": ("", "session", "real-time")}
 
-Pattern = tuple[str, str]
-"""A class of anomaly, and the order added to the data dependencies: "", "session" or "real-time"."""
+Pattern = tuple[str, Order]
+"""A shape of anomaly, and the order whose edges its cycle may use."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,76 +137,79 @@ class Level:
 
     name: str
     base: str
-    variant: str
     weaker: tuple[str, ...]
     """The levels that it implies directly."""
     forbids: tuple[Pattern, ...]
     """The patterns that must not occur, given a version order."""
-    order: str
-    """The order that it respects besides data dependencies: "nothing", "sessions" or "time"."""
+    order: Order
 
 
-def get_level_name(base: str, variant: str) -> str:
-    """Return the usual name of a variant of a base level."""
-    if (base, variant) == ("serializable", "strong-"):
+def get_level_name(base: str, order: Order) -> str:
+    """Return the usual name of the variant of a base level that respects this order."""
+    if base == "serializable" and order is Order.REAL_TIME:
         return "strict-serializable"
-    return base if variant == "strong-session-" and base in BASES_WITH_SESSIONS else variant + base
+    if base in BASES_WITH_SESSIONS and order is Order.SESSION:
+        return base
+    return LEVEL_PREFIXES[order] + base
 
 
 def get_order_suffix(kinds: Collection[str]) -> str:
     """Return the suffix of an anomaly's name for a cycle with these kinds of edges."""
-    return "-realtime" if "real-time" in kinds else "-session" if "session" in kinds else ""
+    return next((suffix for order, suffix in _ANOMALY_SUFFIXES.items() if order in kinds), "")
 
 
 def find_violated_levels(name: str, common_name: str) -> frozenset[str]:
     """Return the levels that this anomaly violates directly. Stronger levels are violated too."""
-    plain, variant = name, ""
-    for order, prefix in (("session", "strong-session-"), ("real-time", "strong-")):
-        if name.endswith(get_order_suffix([order])):
-            plain, variant = name.removesuffix(get_order_suffix([order])), prefix
-    return frozenset(
-        get_level_name(base, variant)
-        for base in BASES
-        if not _VIOLATING_ANOMALIES[base].isdisjoint({plain, common_name})
-    )
+    order = next((order for order, suffix in _ANOMALY_SUFFIXES.items() if name.endswith(suffix)), Order.NONE)
+    names = {name.removesuffix(get_order_suffix([order])), common_name}
+    return frozenset(get_level_name(base, order) for base in BASES if names & _VIOLATING_ANOMALIES[base])
 
 
 def canonicalize(name: str) -> str:
     """Return a level's name in LEVELS: accept `strict-` for `strong-`, and a redundant `strong-session-`."""
     base = next((base for base in BASES if name.endswith(base)), name)
-    variant = name.removesuffix(base)
-    return get_level_name(base, "strong-" if variant == "strict-" else variant)
+    match name.removesuffix(base):
+        case "strong-" | "strict-":
+            return get_level_name(base, Order.REAL_TIME)
+        case "strong-session-":
+            return get_level_name(base, Order.SESSION)
+    return name
 
 
-def _build_level(base: str, variant: str) -> Level:
-    effective_variant = "strong-session-" if base in BASES_WITH_SESSIONS and not variant else variant
-    weaker = [get_level_name(below, effective_variant) for below in _WEAKER[base]]
-    if variant == "strong-":
-        weaker.append(get_level_name(base, "strong-session-"))
-    elif variant == "strong-session-":
+def _list_weaker_levels(base: str, order: Order) -> tuple[str, ...]:
+    """Return the levels that a level implies directly: those with a weaker base, or a weaker order."""
+    if order is Order.NONE:
+        # A level without session order implies no level that has it, but the next one below that.
+        weaker = ["read-atomic" if below in BASES_WITH_SESSIONS else below for below in _WEAKER[base]]
+    else:
+        weaker = [get_level_name(below, order) for below in _WEAKER[base]]
+    if order is Order.REAL_TIME:
+        weaker.append(get_level_name(base, Order.SESSION))
+    elif order is Order.SESSION and base not in BASES_WITH_SESSIONS:
         weaker.append(base)
-    elif base not in BASES_WITH_SESSIONS:
-        # A level without session order implies no level that has it.
-        weaker = list(
-            dict.fromkeys("read-atomic" if below in BASES_WITH_SESSIONS else below for below in weaker)
-        )
+    return tuple(dict.fromkeys(weaker))
+
+
+def _build_level(base: str, order: Order) -> Level:
     forbids = tuple(
-        (shape, order)
+        (shape, included)
         for shape in _FORBIDDEN[base]
-        for order in _ORDERS[effective_variant]
-        if not (order and shape in ("garbage", "committed", "monotonic", "lost-update"))
+        for included in (*WEAKER_ORDERS[order], order)
+        if included is Order.NONE or shape not in _SHAPES_WITHOUT_ORDER
     )
-    order = {"": "nothing", "strong-session-": "sessions", "strong-": "time"}[effective_variant]
-    return Level(get_level_name(base, variant), base, variant, tuple(dict.fromkeys(weaker)), forbids, order)
+    return Level(get_level_name(base, order), base, _list_weaker_levels(base, order), forbids, order)
 
 
-LEVELS: Final[Mapping[str, Level]] = {
-    level.name: level
-    for variant in VARIANTS
-    for base in BASES
-    if variant != "strong-session-" or base not in BASES_WITH_SESSIONS
-    for level in [_build_level(base, variant)]
-}
+def _build_levels() -> list[Level]:
+    strong = [_build_level(base, Order.REAL_TIME) for base in BASES]
+    strong_session = [_build_level(base, Order.SESSION) for base in BASES if base not in BASES_WITH_SESSIONS]
+    plain = [
+        _build_level(base, Order.SESSION if base in BASES_WITH_SESSIONS else Order.NONE) for base in BASES
+    ]
+    return strong + strong_session + plain
+
+
+LEVELS: Final[Mapping[str, Level]] = {level.name: level for level in _build_levels()}
 """All levels by name, the `strong-` variants first."""
 IMPLICATIONS: Final = {name: level.weaker for name, level in LEVELS.items()}
 """The levels that each level implies directly."""

@@ -29,7 +29,8 @@ from dscheck.histories.history import History
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}
-LEVELS: Final = ("exactly-once", *IMPLICATIONS["exactly-once"], "in-order")
+_QUEUE_LEVELS: Final = ("exactly-once", "at-least-once", "at-most-once")
+LEVELS: Final = (*_QUEUE_LEVELS, "in-order")
 """Strongest first."""
 ISOLATION: Final = ("read-committed", "read-uncommitted")
 """Levels of logs that Kafka does not offer, so they are checked only on request."""
@@ -39,7 +40,9 @@ DATATYPES: Final = (*PUTS_AND_TAKES, "log")
 
 def list_levels(datatype: str) -> tuple[str, ...]:
     """Return the levels that apply to a data type. The order of a queue is checked by linearizability."""
-    return LEVELS if datatype == "log" else LEVELS[:-1] if datatype in DATATYPES else ()
+    if datatype == "log":
+        return LEVELS
+    return _QUEUE_LEVELS if datatype in DATATYPES else ()
 
 
 def mark_used_operations(history: History, datatype: str) -> npt.NDArray[np.bool_]:
@@ -66,7 +69,9 @@ def check(history: History, datatype: str, levels: Sequence[str], limits: Limits
         anomalies=tuple(anomaly for result in findings.values() for anomaly in result.anomalies),
         doubt=next((result.doubt for result in findings.values() if result.doubt), None),
     )
-    warnings = ("no message was received, so delivery was not tested",) * checker.is_vacuous
+    warnings: tuple[str, ...] = ()
+    if checker.is_vacuous:
+        warnings = ("no message was received, so delivery was not tested",)
     unpolled_account = Account()
     if isinstance(checker, LogChecker):
         findings |= {
@@ -80,27 +85,23 @@ def check(history: History, datatype: str, levels: Sequence[str], limits: Limits
         findings["in-order"] = checker.find_reorderings()
         if not findings["at-least-once"].anomalies:
             warnings = warnings or checker.warn_of_unpolled()
-    results = [
-        LevelResult(
+    workload = "kafka workload" if datatype == "log" else "total-queue"
+    results = []
+    for level in levels:
+        finding = findings[level]
+        forbids_loss = level in ("at-least-once", "exactly-once")
+        result = LevelResult(
             level=level,
-            verdict=findings[level].verdict,
-            covered=f"{checker}; {findings[level].reason}" if findings[level].reason else str(checker),
-            algorithm=f"counting of sent and received messages (Jepsen's {_WORKLOADS[datatype == 'log']})",
-            anomalies=findings[level].anomalies,
-            warnings=() if findings[level].anomalies else warnings,
-            vacuous=checker.is_vacuous and findings[level].verdict is Verdict.HOLDS,
+            verdict=finding.verdict,
+            covered=f"{checker}; {finding.reason}" if finding.reason else str(checker),
+            algorithm=f"counting of sent and received messages (Jepsen's {workload})",
+            anomalies=finding.anomalies,
+            warnings=() if finding.anomalies else warnings,
+            vacuous=checker.is_vacuous and finding.verdict is Verdict.HOLDS,
             seconds=budget.elapsed(),
-            account=history.account + unpolled_account
-            if level.endswith(("least-once", "exactly-once"))
-            else history.account,
+            account=history.account + unpolled_account if forbids_loss else history.account,
         )
-        for level in levels
-    ]
-    return (
-        [undecided_if_violated(result, MISSING_PARTS_REASON) for result in results]
-        if history.metadata.is_partial
-        else results
-    )
-
-
-_WORKLOADS: Final = ("total-queue", "kafka workload")
+        if history.metadata.is_partial:
+            result = undecided_if_violated(result, MISSING_PARTS_REASON)
+        results.append(result)
+    return results

@@ -61,11 +61,9 @@ class _OffsetIndex:
     def find_between(self, before: LogRecord, after: LogRecord) -> Sequence[LogRecord]:
         """Return the records strictly between two records of one partition."""
         partition = self._records[before.key]
-        return partition[
-            bisect_right(partition, _get_offset(before), key=_get_offset) : bisect_left(
-                partition, _get_offset(after), key=_get_offset
-            )
-        ]
+        start = bisect_right(partition, _get_offset(before), key=_get_offset)
+        end = bisect_left(partition, _get_offset(after), key=_get_offset)
+        return partition[start:end]
 
 
 class LogChecker:
@@ -77,6 +75,7 @@ class LogChecker:
         self._blank = np.flatnonzero(
             history.calls("txn") & (history.argument == NIL) & (history.outcome == INFO)
         )
+        """The unfinished transactions whose steps were not recorded."""
         is_ok = history.outcome == OK
         self._acknowledged = [send for send in self._sent if is_ok[send.row] and send.offset is not None]
         self.is_vacuous = not self._polled
@@ -282,10 +281,9 @@ class LogChecker:
         sentence = f"{self._format_poll(after)}, which {self._format_client(before)} sent"
         if kind == "ww":
             sentence = (
-                f"{self._format_client(before)} sent {self._format_value(before)} to {_format_offset(before)}"
+                f"{self._format_send(before)}, and {self._format_client(after)} sent "
+                f"{self._format_value(after)} to offset {after.offset}"
             )
-            sentence += f", and {self._format_client(after)} sent {self._format_value(after)}"
-            sentence += f" to offset {after.offset}"
         return Edge(before.row, after.row, kind, sentence, before.key or None)
 
     def _find_surplus_records(self) -> list[_Occurrence]:
@@ -297,8 +295,11 @@ class LogChecker:
             for message, copies in offsets.items()
             if len(copies) > self._send_counts[message]
         ]
-        history, first_sends = self._history, {_identify(send): send for send in reversed(self._sent)}
-        for poll in self._polled if history.ordered_in_time else ():
+        history = self._history
+        if not history.ordered_in_time:
+            return occurrences
+        first_sends = {_identify(send): send for send in reversed(self._sent)}
+        for poll in self._polled:
             first = first_sends.get(_identify(poll), poll)
             if history.returned[poll.row] < history.invoked[first.row]:
                 sentence = (
@@ -359,10 +360,14 @@ class LogChecker:
 
     def _find_nonmonotonic_sends(self, *, per_process: bool) -> Iterator[_Occurrence]:
         """Find sends whose offset is not above that of a send that preceded them."""
-        history, greatest, latest = self._history, dict[str, LogRecord](), dict[tuple[int, str], LogRecord]()
+        history = self._history
+        if not history.ordered_in_time:
+            return
+        greatest: dict[str, LogRecord] = {}  # by partition, the completed send with the greatest offset
+        latest: dict[tuple[int, str], LogRecord] = {}  # by sender and partition
         by_completion = iter(sorted(self._acknowledged, key=lambda send: history.returned[send.row]))
         completed = next(by_completion, None)
-        for send in self._acknowledged if history.ordered_in_time else ():
+        for send in self._acknowledged:
             while completed is not None and history.returned[completed.row] < history.invoked[send.row]:
                 greatest[completed.key] = max(
                     greatest.get(completed.key, completed), completed, key=_get_offset
@@ -403,12 +408,16 @@ class LogChecker:
         history = self._history
         resets = (history.calls("assign") | history.calls("seek")) & (history.outcome != FAIL)
         kept_since = date_assignments(history) if history.metadata.is_maelstrom_run else {}
-        resets &= not kept_since
+        if kept_since:  # then an assign resets only the partitions that it adds
+            resets[:] = False
         resets |= mark_polls(history) & (history.outcome == FAIL)
         resets |= history.calls("subscribe").any()
-        epochs, indeterminate, consumers = Counter[int](), set[int](), list[tuple[int, int]]()
+        epochs: Counter[int] = Counter()  # by process, the number of resets so far
+        indeterminate: set[int] = set()
+        consumers: list[tuple[int, int]] = []  # by row, the process and its epoch
         for process, is_reset, outcome in zip(history.process.tolist(), resets, history.outcome, strict=True):
-            epochs[process] += bool(is_reset) or process in indeterminate
+            if is_reset or process in indeterminate:
+                epochs[process] += 1
             consumers.append((process, epochs[process]))
             if outcome == INFO:
                 indeterminate.add(process)
@@ -467,9 +476,8 @@ def _was_polled_in_place(
     send: LogRecord, polls_by_offset: Mapping[tuple[str, int | None], LogRecord]
 ) -> bool:
     """Whether a poll returned this send's value at its offset."""
-    return (send.key, send.offset) in polls_by_offset and polls_by_offset[
-        send.key, send.offset
-    ].value == send.value
+    poll = polls_by_offset.get((send.key, send.offset))
+    return poll is not None and poll.value == send.value
 
 
 def _format_offset(record: LogRecord) -> str:
@@ -493,6 +501,11 @@ class MissingRecords(NamedTuple):
 def compare_final_polls(
     history: History, acknowledged: Sequence[LogRecord], polled: Sequence[LogRecord]
 ) -> MissingRecords:
+    """Find the acknowledged records that final reads lack.
+
+    The hint `whole_final_polls` declares that each process with marked polls reads all partitions from the
+    beginning. Its read is complete if its last successful poll finds nothing.
+    """
     missing = MissingRecords({}, {})
     if history.final is None or not history.metadata.has_whole_final_polls:
         return missing
@@ -502,8 +515,10 @@ def compare_final_polls(
             (first, last) for first, last in reads if history.returned[send.row] < history.invoked[first]
         ]
         lacking = [last for first, last in later if (send.key, send.value) not in reads[first, last]]
-        if lacking:
-            (missing.lost if len(lacking) == len(later) else missing.lagging)[send] = lacking[0]
+        if lacking and len(lacking) == len(later):
+            missing.lost[send] = lacking[0]
+        elif lacking:
+            missing.lagging[send] = lacking[0]
     return missing
 
 

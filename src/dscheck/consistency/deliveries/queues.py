@@ -74,7 +74,7 @@ class QueueChecker:
                 sentence = (
                     f"{cite(history, lost[0])} was acknowledged, but {element} was never removed{after}"
                 )
-                rows = [int(lost[0]), *([] if end is None else [end])]
+                rows = [lost[0]] if end is None else [lost[0], end]
                 return self._build_finding("lost", "lost message", sentence, rows, len(lost) - indeterminate)
         return Finding(doubt=doubt)
 

@@ -119,8 +119,10 @@ def _parse_steps(operation: Operation) -> Iterator[tuple[str, Any, int | None, A
             if len(rest) != 2:
                 raise _MalformedStepError('a send must be ["send", key, value]', (step, *rest))
             key, value = rest
-            has_offset = is_ok and _is_record(value)
-            yield (step, key, *(value if has_offset else (None, value)))
+            offset = None
+            if is_ok and _is_record(value):
+                offset, value = value
+            yield step, key, offset, value
         elif step == "poll" and is_ok and rest and rest[0]:
             by_key = rest[0].items() if isinstance(rest[0], Mapping) else [(operation.key, rest[0])]
             for key, pairs in by_key:

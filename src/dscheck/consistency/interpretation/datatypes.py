@@ -44,11 +44,14 @@ def list_fitting_types(functions: Set[str]) -> list[str]:
     """Return the data types that have all these functions under these very names, the likeliest first."""
     if functions == {"txn"}:
         return ["multi-register"]
-    return [
-        name
-        for name in DETECTION_ORDER
-        if functions <= {*SPECIFICATIONS[name].functions, *(_KAFKA_FUNCTIONS if name == "log" else ())}
-    ]
+    fitting = []
+    for name in DETECTION_ORDER:
+        known = set(SPECIFICATIONS[name].functions)
+        if name == "log":
+            known.update(_KAFKA_FUNCTIONS)
+        if functions <= known:
+            fitting.append(name)
+    return fitting
 
 
 def detect(history: History) -> str:

@@ -49,10 +49,8 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
         return history, ()
     codes = np.unique(history.argument[unexpected])
     row = int(np.flatnonzero(unexpected)[0])
-    function, example = (
-        history.functions[history.function[row]],
-        format_value(history.values.value(int(codes[0]))),
-    )
+    function = history.functions[history.function[row]]
+    example = format_value(history.values.value(int(codes[0])))
     if len(codes) == 1 and ((codes[0] < COMPOUND and name != "kv") or function in _SUMMARIES):
         constant = Omission(
             f"the argument of {function}", int(unexpected.sum()), f"always {example}", _REMEDY

@@ -1,4 +1,7 @@
-"""The calls of a watched queue that neither add nor remove items, such as `qsize`."""
+"""Calls that only inspect a watched container: a queue's `qsize` or `empty`, and the operator `in`.
+
+They are checked if the data type has an equivalent, and are otherwise left out.
+"""
 
 from __future__ import annotations
 

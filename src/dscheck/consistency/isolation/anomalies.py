@@ -49,6 +49,8 @@ DIRECT_ANOMALY_NAMES: Final = {
     "lost-update": ("lost update", "lost update"),
     "cyclic-versions": ("cyclic versions", "contradictory version order"),
 }
+_EDGE_ORDER: Final = ("wr", "rw", "ww", "session", "real-time")
+"""The order in which a summary mentions the kinds of edges."""
 _COMMON_CYCLE_NAMES: Final = {
     "G0": "dirty write",
     "G1c": "circular information flow",
@@ -97,11 +99,9 @@ def _build_direct_anomaly(
 def _explain_finding(history: History, explainer: EdgeExplainer, finding: DirectFinding) -> str:
     kind, *codes, row, other_row = finding
     key, element, read = (history.values.value(code) for code in codes)
-    reader, writer, value = (
-        explainer.format_name(row),
-        explainer.format_name(other_row),
-        format_value(element),
-    )
+    reader = explainer.format_name(row)
+    writer = explainer.format_name(other_row)
+    value = format_value(element)
     read_text = format_excerpt(read, element) if isinstance(read, tuple | frozenset) else format_value(read)
     prefix = f"{reader} read {read_text} from key {format_value(key)}"
     match kind:
@@ -207,10 +207,6 @@ def _find_common_name(shape: str, edges: Sequence[Edge], kinds: list[str]) -> st
         case ["rw", "rw"]:
             return "lost update" if len(keys) == 1 else "write skew"
     return "phantom" if "predicate" in kinds else None
-
-
-_EDGE_ORDER: Final = ("wr", "rw", "ww", "session", "real-time")
-"""The order in which a summary mentions the kinds of edges."""
 
 
 def describe_cycle(explainer: EdgeExplainer, edges: Sequence[Edge]) -> str:

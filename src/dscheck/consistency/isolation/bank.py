@@ -26,6 +26,7 @@ from dscheck.consistency.level_result import (
     LevelResult,
     Witness,
     append_doubts,
+    choose_verdict,
     undecided_if_violated,
 )
 from dscheck.consistency.linearizability import check as linearizability
@@ -71,20 +72,18 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
         or (None if doubts_about_totals else _find_wrong_total(history, balances)),
         "non-negative-balances": _find_negative_balance(history, balances),
     }
-    invariant_results = []
-    for name in BANK_LEVELS if levels is None else [name for name in levels if name in BANK_LEVELS]:
+    results = []
+    invariants = BANK_LEVELS if levels is None else [name for name in levels if name in BANK_LEVELS]
+    for name in invariants:
         anomaly = violations[name]
-        invariant_results.append(
+        anomalies = (anomaly,) if anomaly else ()
+        results.append(
             LevelResult(
                 level=name,
-                verdict=Verdict.VIOLATED
-                if anomaly
-                else Verdict.UNDECIDED
-                if doubts_about_totals
-                else Verdict.HOLDS,
+                verdict=choose_verdict(anomalies, doubts_about_totals),
                 covered=plural(len(balances), "read"),
                 algorithm=_ALGORITHM,
-                anomalies=(anomaly,) if anomaly else (),
+                anomalies=anomalies,
                 warnings=() if anomaly else doubts_about_totals,
                 seconds=time.process_time() - start,
             )
@@ -93,15 +92,12 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     doubts = doubts_about_totals if balances else ()  # without reads, there is no total to doubt
     if filled:
         doubts += (_OMITTED_ACCOUNT,)
-    level_results = (
-        _check_isolation_levels(history, isolation_levels, violations["constant-total"], doubts, limits)
-        if isolation_levels
-        else []
-    )
+    if isolation_levels:
+        results += _check_isolation_levels(
+            history, isolation_levels, violations["constant-total"], doubts, limits
+        )
     account = _report_unused_reads(history, [*balances, *nil_reads])
-    return [
-        replace(result, account=result.account + account) for result in (*invariant_results, *level_results)
-    ]
+    return [replace(result, account=result.account + account) for result in results]
 
 
 def check_as_object(history: History, check: Callable[[History], list[LevelResult]]) -> list[LevelResult]:
@@ -144,19 +140,17 @@ def _check_isolation_levels(
     results = []
     for name in levels:
         is_refuted_by_total = wrong_total is not None and LEVELS[name].base in _BASES_WITH_CONSTANT_TOTAL
-        is_decided = strict.verdict is Verdict.HOLDS or name == "strict-serializable" or is_refuted_by_total
-        reason = "this level cannot be decided from the bank's totals or from its linearizability"
-        results.append(
-            replace(
-                strict,
-                level=name,
-                covered=strict.covered if is_decided else append_doubts(strict.covered, [reason]),
-                verdict=strict.verdict if is_decided else Verdict.UNDECIDED,
-                anomalies=strict.anomalies if is_decided else (),
-                implied_by=None if name == "strict-serializable" else strict.level if is_decided else None,
-                warnings=strict.warnings,
+        if name == "strict-serializable":
+            result = replace(strict, implied_by=None)
+        elif strict.verdict is Verdict.HOLDS or is_refuted_by_total:
+            result = replace(strict, implied_by=strict.level)
+        else:
+            reason = "this level cannot be decided from the bank's totals or from its linearizability"
+            covered = append_doubts(strict.covered, [reason])
+            result = replace(
+                strict, verdict=Verdict.UNDECIDED, covered=covered, anomalies=(), implied_by=None
             )
-        )
+        results.append(replace(result, level=name))
     return results
 
 
@@ -253,7 +247,8 @@ def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
     initial_total = history.metadata.total if initial is None else _sum_balances(initial)
     if not counts or (len(counts) == 1 and initial_total in (None, *counts)):
         return None
-    expected = initial_total if isinstance(initial_total, int) else counts.most_common(1)[0][0]
+    [(most_common_total, _)] = counts.most_common(1)
+    expected = initial_total if isinstance(initial_total, int) else most_common_total
     wrong_rows = [row for row, total in sums.items() if total != expected]
     row = wrong_rows[0]
     other = next((row for row, total in sums.items() if total == expected), row)

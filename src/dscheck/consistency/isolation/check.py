@@ -11,7 +11,13 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.implications import implies
-from dscheck.consistency.definitions.isolation_levels import IMPLICATIONS, ITEM_BASES, LEVELS, canonicalize
+from dscheck.consistency.definitions.isolation_levels import (
+    IMPLICATIONS,
+    ITEM_BASES,
+    LEVEL_PREFIXES,
+    LEVELS,
+    canonicalize,
+)
 from dscheck.consistency.isolation import bank, initial_elements, mixed_objects, timestamps
 from dscheck.consistency.isolation.dependency_graph import STOP_REASONS, DependencyGraph
 from dscheck.consistency.isolation.explanations import EdgeExplainer
@@ -51,19 +57,7 @@ def check(
         DscheckError: A level is unknown, or the history has no supported transactions.
     """
     is_bank = bank.is_bank(history)
-    extra = (
-        bank.BANK_LEVELS if is_bank else timestamps.LEVELS if levels or has_usable_timestamps(history) else ()
-    )
-    supported = (*LEVELS, *extra)
-    requested = [
-        name if name in supported else canonicalize(name)
-        for name in (supported if levels is None else levels)
-    ]
-    unknown = [name for name in requested if name not in supported]
-    if unknown:
-        raise DscheckError(
-            f"unknown isolation level: {', '.join(unknown)}. Supported levels: {', '.join(supported)}"
-        )
+    requested = _resolve_levels(history, levels, is_bank=is_bank)
     if is_bank:
         return bank.check_levels(history, None if levels is None else requested, limits or Limits())
     budget = Budget(limits or Limits())
@@ -83,16 +77,15 @@ def check(
     results: dict[str, LevelResult] = {}
     abort_reason = ""
     try:
-        results |= {
-            result.level: result for result in _check_timestamped(history, timestamped_levels, budget, lost)
-        }
+        for result in _check_timestamped(history, timestamped_levels, budget, lost):
+            results[result.level] = result
         if other_levels:
-            level_results = (
-                _check_lists(history, other_levels, budget, lost)
-                if is_lists
-                else _check_registers(reduced, other_levels, budget)
-            )
-            results |= ((result.level, result) for result in level_results)
+            if is_lists:
+                level_results = _check_lists(history, other_levels, budget, lost)
+            else:
+                level_results = _check_registers(reduced, other_levels, budget)
+            for result in level_results:  # one at a time, so that a limit loses none
+                results[result.level] = result
     except (TimeoutError, MemoryError) as error:
         abort_reason = STOP_REASONS[type(error)]
     except KeyboardInterrupt as error:  # keep the results so far
@@ -106,6 +99,23 @@ def check(
             name: undecided_if_violated(result, MISSING_PARTS_REASON) for name, result in results.items()
         }
     return [results.get(name) or mark_unchecked(name, abort_reason) for name in requested]
+
+
+def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: bool) -> list[str]:
+    """Return the canonical names of these levels; by default, all that apply to the history."""
+    supported = list(LEVELS)
+    if is_bank:
+        supported += bank.BANK_LEVELS
+    elif levels or has_usable_timestamps(history):
+        supported += timestamps.LEVELS
+    if levels is None:
+        return supported
+    names = [name if name in supported else canonicalize(name) for name in levels]
+    if unknown := [name for name in names if name not in supported]:
+        raise DscheckError(
+            f"unknown isolation level: {', '.join(unknown)}. Supported levels: {', '.join(supported)}"
+        )
+    return names
 
 
 def _check_mixed(history: History, levels: Sequence[str], budget: Budget) -> list[LevelResult]:
@@ -124,7 +134,9 @@ def has_usable_timestamps(history: History) -> bool:
 def _check_timestamped(
     history: History, levels: Sequence[str], budget: Budget, lost: Sequence[Anomaly]
 ) -> Iterator[LevelResult]:
-    for result in timestamps.check_levels(history, levels, budget.require_remaining()) if levels else ():
+    if not levels:
+        return
+    for result in timestamps.check_levels(history, levels, budget.require_remaining()):
         anomalies = (*result.anomalies, *lost)
         yield replace(result, verdict=Verdict.VIOLATED if anomalies else result.verdict, anomalies=anomalies)
 
@@ -143,12 +155,10 @@ def _check_lists(
         history, facts, dependencies.keys, graph.read_count, gaps=graph.gaps, rows=facts.rows
     )
     for name in levels:
-        needs_search = graph.depends_on_order(name)
-        yield (
-            check_unordered(transactions, name, budget.require_remaining())
-            if needs_search
-            else graph.check_level(name)
-        )
+        if graph.depends_on_order(name):
+            yield check_unordered(transactions, name, budget.require_remaining())
+        else:
+            yield graph.check_level(name)
 
 
 def _check_registers(reduced: ReducedHistory, levels: Sequence[str], budget: Budget) -> Iterator[LevelResult]:
@@ -193,9 +203,8 @@ def _check_graph_then_search(
     undecided = []
     for name in levels:
         result = graph.check_level(name)
-        if (
-            graph.partially_ordered_keys or transactions.facts.open
-        ) and result.verdict is not Verdict.VIOLATED:
+        is_graph_incomplete = graph.partially_ordered_keys or transactions.facts.open
+        if is_graph_incomplete and result.verdict is not Verdict.VIOLATED:
             undecided.append(name)
         else:
             yield result
@@ -210,7 +219,8 @@ def _search_levels(
     max_seconds = None
     if transactions.facts.open and names and not transactions.gaps:
         serial = mixed_objects.try_quick_serial_order(history, budget)
-        satisfied += [serial] if serial else []
+        if serial:
+            satisfied.append(serial)
         max_seconds = _DEFAULT_SEARCH_SECONDS if budget.seconds_left is None else None
     for name in sorted(names, key=list(LEVELS).index):
         stronger = next((result for result in satisfied if implies(result.level, name, IMPLICATIONS)), None)
@@ -219,7 +229,8 @@ def _search_levels(
             continue
         start = budget.elapsed()
         level_result = check_unordered(transactions, name, budget.require_remaining(max_seconds))
-        satisfied += [level_result] if level_result.verdict is Verdict.HOLDS else []
+        if level_result.verdict is Verdict.HOLDS:
+            satisfied.append(level_result)
         if max_seconds is not None and budget.elapsed() - start > max_seconds:
             max_seconds = _DEFAULT_SEARCH_SECONDS / 10  # the remaining levels are likely to time out too
         yield level_result
@@ -228,7 +239,7 @@ def _search_levels(
 def check_unordered(transactions: TransactionFacts, name: str, limits: Limits) -> LevelResult:
     """Check one level without a complete version order. Skip the search if timestamps prove the level."""
     level = LEVELS[name]
-    timestamped_level = f"{level.variant}timestamped-{level.base}"
+    timestamped_level = f"{LEVEL_PREFIXES[level.order]}timestamped-{level.base}"
     if (
         level.base in unordered.SEARCHED
         and has_usable_timestamps(transactions.history)

@@ -11,15 +11,19 @@ from dscheck import _engine
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.definitions.isolation_levels import LEVELS, Pattern
+from dscheck.consistency.definitions.isolation_levels import LEVELS, WEAKER_ORDERS, Order, Pattern
 from dscheck.consistency.isolation import anomalies
 from dscheck.consistency.isolation.explanations import EdgeExplainer
 from dscheck.consistency.isolation.transactions import count_reads
-from dscheck.consistency.level_result import INTERRUPT_REASON, Anomaly, LevelResult, append_doubts
+from dscheck.consistency.level_result import (
+    INTERRUPT_REASON,
+    Anomaly,
+    LevelResult,
+    append_doubts,
+    choose_verdict,
+)
 from dscheck.histories.history import History
 
-_WEAKER_ORDERS: Final = {"": (), "session": ("",), "real-time": ("", "session")}
-"""The orders that each order includes."""
 _ORDER_SENSITIVE_BASES: Final = ("parallel-snapshot", "prefix", "snapshot-isolation")
 """Base levels whose verdict may depend on the order of unobserved writes."""
 _FINDING_KINDS: Final = {"garbage read": "garbage", "lost update": "lost-update"}
@@ -91,29 +95,26 @@ class DependencyGraph:
 
     def _search(self, pattern: Pattern) -> Anomaly | None:
         shape, order = pattern
-        if order == "real-time" and not self.history.ordered_in_time:
+        if order is Order.REAL_TIME and not self.history.ordered_in_time:
             return None
         if self.dependencies.acyclic:
             return None
-        if any(self._has_cycle(shape, weaker) for weaker in _WEAKER_ORDERS[order]):
+        if self._has_cycle(shape, WEAKER_ORDERS[order]):
             return None  # every level with this order also forbids the cycle already found
-        if shape == "causal" and any(
-            self._has_cycle("atomic", weaker) for weaker in (*_WEAKER_ORDERS[order], order)
-        ):
+        included = (*WEAKER_ORDERS[order], order)
+        if shape == "causal" and self._has_cycle("atomic", included):
             return None  # every level that forbids "causal" also forbids "atomic"
         limits = self.budget.remaining()
         cycle = self.dependencies.cycle(shape, order, seconds=limits.seconds, memory=limits.memory)
         if cycle is None:
             return None
         is_repeated = shape == "G-nonadjacent" and _repeats_transaction(cycle[0])
-        if is_repeated and any(
-            self._has_cycle("G-single", weaker) for weaker in (*_WEAKER_ORDERS[order], order)
-        ):
+        if is_repeated and self._has_cycle("G-single", included):
             return None  # this is the G-single cycle, traversed more than once
         return anomalies.build_cycle_anomaly(self.explainer, shape, cycle)
 
-    def _has_cycle(self, shape: str, order: str) -> bool:
-        return isinstance(self.find((shape, order)), Anomaly)
+    def _has_cycle(self, shape: str, orders: Sequence[Order]) -> bool:
+        return any(isinstance(self.find((shape, order)), Anomaly) for order in orders)
 
     def check_level(self, name: str) -> LevelResult:
         start = time.process_time()
@@ -127,14 +128,14 @@ class DependencyGraph:
                 elif outcome is not None:
                     aborted_searches.append(f"the search for {pattern[0]} stopped ({outcome})")
         doubts = [*aborted_searches, *self.gaps]
-        if level.variant == "strong-" and not self.history.ordered_in_time:
+        if level.order is Order.REAL_TIME and not self.history.ordered_in_time:
             doubts.append("the history has no real-time order between sessions")
         if not violations and self.depends_on_order(name):
             doubts.append(
                 "the order of the last, unread writes is unknown for "
                 f"{plural(self.partially_ordered_keys, 'key')}"
             )
-        verdict = Verdict.VIOLATED if violations else Verdict.UNDECIDED if doubts else Verdict.HOLDS
+        verdict = choose_verdict(violations, doubts)
         return LevelResult(
             level=name,
             verdict=verdict,
@@ -157,12 +158,10 @@ class DependencyGraph:
         ):
             return False
         # If the history is serializable, the level holds in any case.
-        strongest = {"": "", "strong-session-": "session", "strong-": "real-time"}[level.variant]
-        order = "session" if level.name in _ORDER_SENSITIVE_BASES[:2] else strongest
         return any(
             self.find((shape, included))
             for shape in ("item", "G2")
-            for included in (*_WEAKER_ORDERS[order], order)
+            for included in (*WEAKER_ORDERS[level.order], level.order)
         )
 
     def _find_all(self, pattern: Pattern) -> Sequence[Anomaly | str | None]:
@@ -178,7 +177,8 @@ class DependencyGraph:
     @property
     def partially_ordered_keys(self) -> int:
         """The number of keys whose version order is incomplete."""
-        return self.dependencies.coverage[2]
+        _, _, partial, _ = self.dependencies.coverage
+        return partial
 
     @property
     def covered(self) -> str:

@@ -24,7 +24,7 @@ from dscheck.histories.values import COMPOUND, LIST, NIL, Values
 
 @dataclass(slots=True)
 class AliasedValues(Values):
-    """Values in which some codes are displayed as the value of another code."""
+    """A value table in which the check sees a shortened list, while messages show the recorded one."""
 
     originals: dict[int, int] = field(default_factory=dict)
 
@@ -89,10 +89,8 @@ def _explain_missing_prefix(
     micro, value = history.micro, history.values.value
     assert micro is not None
     row = int(np.searchsorted(micro.offsets, indices[0], "right")) - 1
-    key, read = (
-        value(int(micro.key[indices[0]])),
-        format_excerpt(value(int(micro.value[indices[0]])) or (), None),
-    )
+    key = value(int(micro.key[indices[0]]))
+    read = format_excerpt(value(int(micro.value[indices[0]])) or (), None)
     prefix, reader = format_excerpt(tuple(map(value, initial)), None), format_transaction(history, row)
     sentence = f"{reader} read {read} from key {format_value(key)}, whose initial value was {prefix}."
     return build_lost_element_anomaly(row, key, sentence, len(indices))

@@ -21,29 +21,28 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.definitions.isolation_levels import get_level_name
-from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness
+from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness, choose_verdict
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import APPEND, FAIL, MICRO_KINDS, NEVER, READ, WRITE, History
 from dscheck.histories.values import Codes
 
-LEVELS: Final = tuple(
-    f"{prefix}timestamped-{level}"
-    for level in ("serializable", "snapshot-isolation")
-    for prefix in ("strong-", "strong-session-", "")
-)
-"""The timestamped levels, strongest variant first."""
-
 IMPLICATIONS: Final = {
-    f"{prefix}timestamped-{level}": (get_level_name(level, prefix), *weaker)
-    for level in ("serializable", "snapshot-isolation")
-    for prefix, weaker in (
-        ("strong-", (f"strong-session-timestamped-{level}",)),
-        ("strong-session-", (f"timestamped-{level}",)),
-        ("", ()),
-    )
+    "strong-timestamped-serializable": ("strict-serializable", "strong-session-timestamped-serializable"),
+    "strong-session-timestamped-serializable": ("strong-session-serializable", "timestamped-serializable"),
+    "timestamped-serializable": ("serializable",),
+    "strong-timestamped-snapshot-isolation": (
+        "strong-snapshot-isolation",
+        "strong-session-timestamped-snapshot-isolation",
+    ),
+    "strong-session-timestamped-snapshot-isolation": (
+        "strong-session-snapshot-isolation",
+        "timestamped-snapshot-isolation",
+    ),
+    "timestamped-snapshot-isolation": ("snapshot-isolation",),
 }
 """A timestamped level implies the ordinary level, and its own weaker variant."""
+LEVELS: Final = tuple(IMPLICATIONS)
+"""The timestamped levels, strongest variant first."""
 
 _ALGORITHM = "execution in the order of the database's timestamps (Chronos, arXiv 2504.01477)"
 _ANOMALY_NAMES: Final = {
@@ -134,7 +133,7 @@ def _check_level(history: History, level: str) -> LevelResult:
         gaps.append("the history has no real-time order between sessions")
     return LevelResult(
         level=level,
-        verdict=Verdict.VIOLATED if anomalies else Verdict.UNDECIDED if gaps else Verdict.HOLDS,
+        verdict=choose_verdict(anomalies, gaps),
         covered=f"{plural(transactions, 'transaction')} with timestamps, {plural(reads, 'read')}",
         algorithm=_ALGORITHM,
         anomalies=anomalies,
@@ -203,10 +202,8 @@ def _build_anomaly(history: History, finding: _TimestampFinding, count: int) -> 
 
 def _explain_finding(history: History, finding: _TimestampFinding) -> str:
     kind, row, index, other = finding
-    name, other_name = (
-        format_transaction(history, row),
-        "" if other < 0 else format_transaction(history, other),
-    )
+    name = format_transaction(history, row)
+    other_name = "" if other < 0 else format_transaction(history, other)
     assert history.micro is not None
     assert history.begin_stamp is not None
     assert history.commit_stamp is not None

@@ -113,10 +113,8 @@ def _format_read(history: History, row: int, value: str) -> str:
 def _format_overwrite(history: History, row: int) -> str:
     """Return `process 1 had overwritten it with 2 (line 5)`."""
     operation = history.operation(row)
-    process, value = (
-        format_process(operation.process),
-        shorten(format_value(*_get_written_value(operation)), 100),
-    )
+    process = format_process(operation.process)
+    value = shorten(format_value(*_get_written_value(operation)), 100)
     return f"{process} had overwritten it with {value} ({format_location(history, row)})"
 
 
@@ -260,7 +258,9 @@ def _find_failed_writer(history: History, rows: Sequence[int]) -> int | None:
     """Return a failed operation that wrote a value that one of `rows` observed, if no other one wrote it."""
     failed = history.outcome == FAIL
     failed_values = set(history.argument[failed].tolist())
-    for row in rows if failed_values else ():
+    if not failed_values:
+        return None
+    for row in rows:
         operation = history.operation(row)
         set_reads = [(operation.key, operation.result)] if isinstance(operation.result, frozenset) else []
         for key, value in [*_list_observations(operation), *set_reads]:
@@ -306,7 +306,8 @@ def _list_observations(operation: Operation) -> list[tuple[Any, Any]]:
                 written.add(typed_key(key))
             else:
                 value = next(results)
-                seen += [] if typed_key(key) in written else [(key, value)]
+                if typed_key(key) not in written:
+                    seen.append((key, value))
         return seen
     return [(operation.key, value) for value in get_observed_value(operation)]
 

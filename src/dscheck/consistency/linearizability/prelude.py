@@ -27,6 +27,10 @@ from dscheck.specifications.counter import Counter
 from dscheck.specifications.numbers import Number, is_number, to_number
 from dscheck.specifications.specification import Call, OneOf, Specification
 
+UNSEEN: Final = "<initial value>"
+"""Stands for an initial value that differs from all values in the history."""
+_DECLARE_ADVICE: Final = " is the initial value, "
+"""A part of the checkers' advice to declare an initial value."""
 _MAX_SUMS: Final = 10_000
 """The number of candidates for a counter; they are subset sums."""
 _START: Final = "start"
@@ -112,9 +116,10 @@ def _find_preludes(history: History, specification: Specification) -> tuple[Prel
 
 
 def _iter_early(history: History, settles: Rows) -> Iterator[tuple[int, int, list[Operation]]]:
-    """Yield each key, the first completion in `settles`, and the operations around that completion.
+    """Yield each key, its horizon, and the operations that matter for its initial value.
 
-    They are those that began before it, and all that began before one of those completed.
+    `settles` marks the operations that overwrite or reveal a key's value. The horizon is the first completion
+    of one of them. The operations that matter began before the horizon, or overlap one that did.
     """
     key, ok = number_groups(history.key), history.outcome == OK
     horizon = reduce_groups(np.minimum, history.returned[settles & ok], key[settles & ok], at=key)
@@ -122,12 +127,18 @@ def _iter_early(history: History, settles: Rows) -> Iterator[tuple[int, int, lis
     last_end = reduce_groups(np.maximum, history.returned[early & ok], key[early & ok], at=key)
     rows = np.flatnonzero((early | (history.invoked < last_end)) & (history.outcome != FAIL))
     rows = rows[np.argsort(key[rows], kind="stable")]
-    for group in np.split(rows, np.flatnonzero(np.diff(key[rows])) + 1) if len(rows) else ():
+    if not len(rows):
+        return
+    for group in np.split(rows, np.flatnonzero(np.diff(key[rows])) + 1):
         operations = [history.operation(row) for row in group.tolist()]
         yield int(history.key[group[0]]), int(horizon[group[0]]), operations
 
 
 def _add_registers(history: History, write: str, likely: Prelude, complete: Prelude) -> None:
+    """A value that is seen before any write of it began must be the initial one.
+
+    If there is no such value, each value that an early operation saw is a candidate.
+    """
     code = history.values.code
     is_refused = history.calls("cas") & (history.result == code(False))
     needs_other = is_refused | (history.calls("delete") & (history.result == code(key_value.EXISTED)))
@@ -206,11 +217,13 @@ def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
             if one.returned is None:
                 continue
             if one.function == "read":
-                for member in one.result if isinstance(one.result, tuple | frozenset) else ():
+                members = one.result if isinstance(one.result, tuple | frozenset) else ()
+                for member in members:
                     sightings[code(member)].append(one)
             else:
                 first_ends[element] = min(first_ends.get(element, horizon), one.returned)
-                if one.result is (one.function != "add"):
+                was_present = one.result is False if one.function == "add" else one.result is True
+                if was_present:
                     sightings[element].append(one)
         for element, observers in sorted(sightings.items()):
             early = [one for one in observers if one.invoked < first_ends.get(element, horizon)]
@@ -261,6 +274,7 @@ def _run_after(
 
 
 def _prepend(prelude: Prelude, history: History) -> History:
+    """Put the prelude before the history. All calls of a group are invoked before the first returns."""
     calls = [(key, *call) for key, group in prelude.groups for call in group]
     if not calls:
         return history
@@ -309,11 +323,6 @@ def _remove_prelude(anomaly: Anomaly, added: int, history: History, prelude: Pre
         operations = tuple(sorted((row, *witness.operations)))
         witness = replace(witness, operations=operations, details=details, minimal=False)
     return replace(anomaly, witness=conclude(witness))
-
-
-UNSEEN: Final = "<initial value>"
-"""Stands for an initial value that differs from all values in the history."""
-_DECLARE_ADVICE: Final = " is the initial value, "
 
 
 def conclude(witness: Witness) -> Witness:

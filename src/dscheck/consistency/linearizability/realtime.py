@@ -66,6 +66,7 @@ def _check_tie_orders(
     result = _check_by_positions(next(orderings), table, budget)
     if result.verdict is Verdict.HOLDS or pairs.has_one_order:
         return result
+    # In the history as recorded, tied operations overlap. What is violated there is violated in any order.
     relaxed = _check_by_positions(history, table, budget)
     if relaxed.verdict is Verdict.VIOLATED:
         return relaxed
@@ -111,7 +112,7 @@ def _check_by_positions(history: History, table: TransitionTable, budget: Budget
         covered=_describe_coverage(history, keys, search, searched, is_out_of_time),
         algorithm=_describe_algorithm(table.specification.name, len(decided), keys - len(decided)),
         anomalies=_build_anomalies(history, table, search, violations, budget),
-        warnings=(VACUOUS_WARNING,) * is_vacuous,
+        warnings=(VACUOUS_WARNING,) if is_vacuous else (),
         vacuous=is_vacuous,
         interrupted=searched is not None and searched.stop == "interrupted" and not violations,
         measures=measures,
@@ -137,10 +138,10 @@ def is_linearizable(history: History, table: TransitionTable, limits: Limits) ->
         search = _prepare_search(history, table, decided, budget.remaining())
     except OutOfTimeError:
         return False, "time"
-    searched = None if search is None else search.linearize(budget.remaining())
-    return (
-        (True, "done") if searched is None else (not (searched.violated or searched.undecided), searched.stop)
-    )
+    if search is None:
+        return True, "done"
+    searched = search.linearize(budget.remaining())
+    return not (searched.violated or searched.undecided), searched.stop
 
 
 def _run_near_linear(history: History, table: TransitionTable, limits: Limits) -> dict[int, KeyResult]:
@@ -252,7 +253,8 @@ def _describe_coverage(
         return f"{count}; the time limit was reached before the search began"
     if search is None or searched is None or not searched.undecided:
         return total
-    number, events, total_events, _ = min(searched.undecided, key=lambda key: key[1] / max(key[2], 1))
+    shares_done = [events / max(total_events, 1) for _, events, total_events, _ in searched.undecided]
+    number, events, total_events, _ = searched.undecided[shares_done.index(min(shares_done))]
     reason = _STOP_REASONS.get(searched.stop, searched.stop)
     progress = f"{events:,} of {total_events:,} invocations and completions"
     if keys > 1:

@@ -183,7 +183,7 @@ class _Aggregator:
             strongest_satisfied=tuple(
                 one.level for one in results if one.verdict is Verdict.HOLDS and not one.vacuous
             ),
-            weakest_violated=(LEVEL,) * (result.verdict is Verdict.VIOLATED),
+            weakest_violated=(LEVEL,) if result.verdict is Verdict.VIOLATED else (),
             seconds=seconds,
             remarks=tuple(filter(None, map(databases.get_remark, decisions.levels))),
             account=self._merge_accounts() + decisions.account,
@@ -221,23 +221,24 @@ class _Aggregator:
         (keys, violated), outcomes = self._count_keys(), self._count_outcomes()
         operations = plural(outcomes.total() - outcomes["failed"], "operation")
         covered = f"{plural(keys, 'key')}, {operations} in {plural(len(results), 'partition')}"
-        warnings = dict.fromkeys(
-            text for result in results for text in result.warnings if text != VACUOUS_WARNING
-        )
+        if violated > 1:
+            covered += f"; {violated:,} keys have violations"
+        distinct = dict.fromkeys(text for result in results for text in result.warnings)
+        warnings = [text for text in distinct if text != VACUOUS_WARNING][:_MAX_WARNINGS]
         vacuous = not doubts and all(result.vacuous for result in results)
+        if vacuous:
+            warnings.append(VACUOUS_WARNING)
+        algorithm = "none"
+        if results:
+            algorithm = f"partitioned by key (Herlihy and Wing 1990); first partition: {results[0].algorithm}"
+        verdict = Verdict.UNDECIDED if doubts else Verdict.HOLDS
         return LevelResult(
             level=LEVEL,
-            verdict=Verdict.VIOLATED
-            if self.first_violation
-            else Verdict.UNDECIDED
-            if doubts
-            else Verdict.HOLDS,
-            covered="; ".join([covered, *[f"{violated:,} keys have violations"] * (violated > 1), *doubts]),
-            algorithm=f"partitioned by key (Herlihy and Wing 1990); first partition: {results[0].algorithm}"
-            if results
-            else "none",
+            verdict=Verdict.VIOLATED if self.first_violation else verdict,
+            covered="; ".join([covered, *doubts]),
+            algorithm=algorithm,
             anomalies=self.first_violation.level_result.anomalies if self.first_violation else (),
-            warnings=(*list(warnings)[:_MAX_WARNINGS], *[VACUOUS_WARNING] * vacuous),
+            warnings=tuple(warnings),
             vacuous=vacuous,
             interrupted=self.abort_reason == INTERRUPT_REASON,
             measures={"keys": keys, "broken keys": violated, "pieces": len(results)},

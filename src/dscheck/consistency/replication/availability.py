@@ -21,8 +21,10 @@ _MAX_WITNESS_OPERATIONS: Final = 3
 def parse_share(level: str) -> Fraction:
     """Return the share in `available:0.99` or `available:total`; 0 without one. Raises DscheckError."""
     text = level.partition(":")[2] if ":" in level else "0"
+    if text == "total":
+        return Fraction(1)
     try:
-        share = Fraction(1 if text == "total" else text if "e" not in text else float(text))
+        share = Fraction(float(text) if "e" in text else text)  # Fraction would expand a huge exponent
     except (ValueError, ZeroDivisionError, OverflowError):
         share = Fraction(-1)
     if not 0 <= share <= 1:

@@ -100,7 +100,8 @@ class GrowOnlySet:
             f"element {self._format(element)} {evidence}, but the {which} read of "
             f"{format_transaction(history, read)} lacks it"
         )
-        sentence += f" and {plural(len(missing) - 1, 'other element')}" if missing[1:] else ""
+        if len(missing) > 1:
+            sentence += f" and {plural(len(missing) - 1, 'other element')}"
         yield _Occurrence("lost", "missing element", sentence, (source, read) if source >= 0 else (read,))
 
     def find_unexpected(self, read: int) -> Iterator[_Occurrence]:

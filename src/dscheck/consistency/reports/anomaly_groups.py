@@ -65,9 +65,8 @@ def group_anomalies(results: Sequence[LevelResult]) -> list[AnomalyGroup]:
         ]
         group = next((group for group in groups if group.covers(anomaly, levels)), None)
         if group is None:
-            groups.append(
-                group := AnomalyGroup([], breaks_new_level=not _are_implied_violations(levels, violated))
-            )
+            group = AnomalyGroup([], breaks_new_level=not _are_implied_violations(levels, violated))
+            groups.append(group)
         violated.update(levels)
         group.anomalies.append(anomaly)
         group.levels = [result.level for result in results if result.level in {*group.levels, *levels}]

@@ -37,20 +37,23 @@ def draw(measures: Mapping[str, Any], measure: str) -> str:
     if not curve or distribution["reads"] < _MIN_READS:
         return ""
     floor = _choose_axis_minimum([share for _, *shares in curve for share in shares if share > 0])
-    log_range = math.log10(curve[0][0]), math.log10(max(curve[-1][0], curve[0][0] * 10))
+    lags = [lag for lag, _, _ in curve]
+    first_lag = min(lags)
+    last_lag = max(*lags, 10 * first_lag)  # the axis spans at least a factor of ten
 
     def x(lag: int) -> float:
-        return _LEFT + (math.log10(lag) - log_range[0]) / (log_range[1] - log_range[0]) * (
-            _WIDTH - _LEFT - _RIGHT
-        )
+        fraction = math.log10(lag / first_lag) / math.log10(last_lag / first_lag)
+        return _LEFT + (_WIDTH - _LEFT - _RIGHT) * fraction
 
     def y(share: float) -> float:
         return _TOP + (_BASELINE - _TOP) * math.log10(max(share, floor)) / math.log10(floor)
 
     above = [(x(lag), y(upper)) for lag, _, upper in curve]
     below = [(x(lag), y(lower)) for lag, lower, _ in curve]
-    if len(curve) == 1:
-        above, below = ([*line, (line[0][0] + 40, line[0][1])] for line in (above, below))
+    if len(curve) == 1:  # a single point would be invisible
+        [(lag, lower, upper)] = curve
+        above.append((x(lag) + 40, y(upper)))
+        below.append((x(lag) + 40, y(lower)))
     band = "M" + "L".join(f"{a:.1f} {b:.1f}" for a, b in above + below[::-1]) + "Z"
     label = f"reads that lagged by at least this {'many versions' if measure == 'versions' else 'much time'}"
     return (
@@ -58,10 +61,7 @@ def draw(measures: Mapping[str, Any], measure: str) -> str:
         f'role="img" aria-label="{label}" font-family="sans-serif" font-size="11" fill="currentColor">'
         f'<text x="{_LEFT}" y="14">share of {distribution["reads"]:,} {label}</text>'
         + "".join(_render_grid_line(y(share), f"{100 * share:g} %") for share in _SHARES if share >= floor)
-        + "".join(
-            _render_tick(x(lag), lag, measure)
-            for lag in _choose_ticks(curve[0][0], round(10 ** log_range[1]))
-        )
+        + "".join(_render_tick(x(lag), lag, measure) for lag in _choose_ticks(first_lag, last_lag))
         + f'<path d="{band}" fill="#3b7dd8" fill-opacity="0.35" stroke="#3b7dd8"/></svg>'
     )
 

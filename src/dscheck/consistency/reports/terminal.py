@@ -11,7 +11,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.caveats.excuses import EXCUSED
 from dscheck.consistency.definitions import databases
-from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, VARIANTS, get_level_name
+from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, Order, get_level_name
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.operation_formatting import format_location, format_value
 from dscheck.consistency.reports.anomaly_groups import AnomalyGroup, group_anomalies
@@ -31,7 +31,11 @@ _WITNESS_END_OPERATIONS = 6
 """The number of operations shown at each end of a long witness."""
 _Item = TypeVar("_Item")
 _COLUMN_CHARS = 14
-_VARIANT_HEADINGS = {"": "base level", "strong-session-": "with sessions", "strong-": "with real time"}
+_VARIANT_HEADINGS = {
+    Order.NONE: "base level",
+    Order.SESSION: "with sessions",
+    Order.REAL_TIME: "with real time",
+}
 _WORST_FIRST = (Verdict.INVALID, Verdict.VIOLATED, Verdict.UNDECIDED, Verdict.HOLDS)
 MEASURING_LEVELS: Final = ("bounded-staleness",)
 """Levels that every history satisfies if no bound is given: they only measure."""
@@ -268,10 +272,10 @@ def _format_table(result: Verification) -> Iterator[Line]:
 def _format_grid(verdicts: Mapping[str, Verdict]) -> Iterator[Line]:
     """Show one row per isolation level and one column per variant: plain, with sessions, with real time."""
     width = max(map(len, BASES))
-    headings = [f"{_VARIANT_HEADINGS[variant]:<{_COLUMN_CHARS}}" for variant in reversed(VARIANTS)]
+    headings = [f"{_VARIANT_HEADINGS[variant]:<{_COLUMN_CHARS}}" for variant in Order]
     yield Line("heading", f"  {'':<{width}}  {''.join(headings)}".rstrip())
     for base in BASES:
-        names = [get_level_name(base, variant) for variant in reversed(VARIANTS)]
+        names = [get_level_name(base, variant) for variant in Order]
         row = [verdicts.get(name) for name in names]
         cells = [f"{'' if verdict is None else verdict!s:<{_COLUMN_CHARS}}" for verdict in row]
         worst = next((verdict for verdict in _WORST_FIRST if verdict in row), None)

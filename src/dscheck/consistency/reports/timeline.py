@@ -15,6 +15,12 @@ from dscheck.consistency.operation_formatting import format_process
 from dscheck.consistency.reports.witness_formatting import WitnessFormatter
 from dscheck.histories.history import FAIL, NEVER, History, Operation
 
+_ROW_HEIGHT_PX: Final = 30
+_BAR_HEIGHT_PX: Final = 22
+_GAP_PX: Final = 12
+_TOP_MARGIN_PX: Final = 26
+_LABEL_CHARS: Final = 44
+"""A label may be longer if the explanation mentions many of its values."""
 _MAX_NEIGHBOURS: Final = 16
 MAX_SHOWN_OPERATIONS: Final = 60
 
@@ -47,14 +53,6 @@ def _find_neighbours(history: History, rows: list[int], max_rows: int) -> list[i
         distance = np.minimum(distance, np.maximum(np.maximum(begin - ends, invoked - end), 0))
     nearest = np.argsort(distance, kind="stable")[: min(max_rows, _MAX_NEIGHBOURS)]
     return [int(row) for row in candidates[nearest]]
-
-
-_ROW_HEIGHT_PX: Final = 30
-_BAR_HEIGHT_PX: Final = 22
-_GAP_PX: Final = 12
-_TOP_MARGIN_PX: Final = 26
-_LABEL_CHARS: Final = 44
-"""A label may be longer if the explanation mentions many of its values."""
 
 
 @dataclass(slots=True)
@@ -154,7 +152,10 @@ def _assign_tracks(bars: list[_Bar], names: list[str]) -> list[str]:
             (bar for bar in bars if format_process(bar.operation.process) == name), key=lambda bar: bar.left
         ):
             free = next((index for index, end in enumerate(ends) if end < bar.left), len(ends))
-            ends[free : free + 1] = [bar.right]
+            if free == len(ends):
+                ends.append(bar.right)
+            else:
+                ends[free] = bar.right
             bar.track = len(tracks) + free
         tracks += [name, *[""] * (len(ends) - 1)]
     return tracks
@@ -168,7 +169,11 @@ def _render_bar(
     states_after: dict[int, str],
 ) -> str:
     witness, row, top = formatter.witness, bar.operation.row, _TOP_MARGIN_PX + _ROW_HEIGHT_PX * bar.track
-    kind = "stuck" if row in witness.stuck else "proof" if row in witness.operations else "other"
+    kind = "other"
+    if row in witness.stuck:
+        kind = "stuck"
+    elif row in witness.operations:
+        kind = "proof"
     classes = f"bar {kind} {bar.operation.outcome}"
     tooltip = [formatter.format_line(row).strip(), _format_timing(formatter.history, row)]
     if row in states_after:
@@ -207,11 +212,13 @@ def _render_fault_bands(history: History, bars: list[_Bar], right: float, height
     )
     if not moments:
         return ""
+    first_position, first_x = moments[0]
+    last_position, _ = moments[-1]
     parts = []
     for event in history.events:
-        if event.end < moments[0][0] or event.begin > moments[-1][0]:
+        if event.end < first_position or event.begin > last_position:
             continue
-        left = next((x for position, x in moments if position >= event.begin), moments[0][1])
+        left = next((x for position, x in moments if position >= event.begin), first_x)
         last = next((x for position, x in reversed(moments) if position <= event.end), right)
         parts.append(
             element(

@@ -44,7 +44,7 @@ _REPLICATION_LEVELS: Final = ("bounded-staleness", "consistent-prefix", "eventua
 LEVELS: Final = (*causal_consistency.CAUSAL_LEVELS, *guarantees.GUARANTEES, *_REPLICATION_LEVELS, *COSMOS)
 """The supported levels. Bounded staleness, eventual consistency and their presets take bounds."""
 
-DEFAULT_LEVELS: Final = LEVELS[: -len(COSMOS)]
+DEFAULT_LEVELS: Final = tuple(level for level in LEVELS if level not in COSMOS)
 """The levels that are checked if none is requested. They need no bounds."""
 IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "linearizable": ("cosmos-strong",),
@@ -72,8 +72,8 @@ _CHEAP_FIRST: Final = (
 @dataclass(frozen=True, slots=True)
 class _Checker:
     algorithm: str
-    run: Callable[[_engine.Accesses, AccessExplainer, Limits], Finding]
-    forbids_thin_air: bool
+    run: Callable[[_engine.Accesses, AccessExplainer, BoundedLevel, Limits], Finding]
+    forbids_thin_air: bool = True
     """Whether the level requires every value read to have been written."""
 
 
@@ -144,47 +144,16 @@ def _select_checker(level: BoundedLevel) -> _Checker:
     if (level.versions is not None or level.time is not None) and not takes_bounds:
         raise DscheckError(f"{name} takes no bounds: {level}")
     if name in guarantees.GUARANTEES:
-        return _Checker(
-            guarantees.ALGORITHM,
-            lambda engine_accesses, explainer, limits: guarantees.check_level(
-                engine_accesses, explainer, name, limits
-            ),
-            False,
-        )
+        return _Checker(guarantees.ALGORITHM, guarantees.check_level, forbids_thin_air=False)
     if name in causal_consistency.CAUSAL_LEVELS:
-        algorithm = causal_consistency.ALGORITHMS[name]
-        return _Checker(
-            algorithm,
-            lambda engine_accesses, explainer, limits: causal_consistency.check_level(
-                engine_accesses, explainer, name, limits
-            ),
-            True,
-        )
+        return _Checker(causal_consistency.ALGORITHMS[name], causal_consistency.check_level)
     if name == "bounded-staleness":
-        return _Checker(
-            bounded_staleness.ALGORITHM,
-            lambda engine_accesses, explainer, limits: bounded_staleness.check_level(
-                engine_accesses, explainer, level, limits
-            ),
-            True,
-        )
+        return _Checker(bounded_staleness.ALGORITHM, bounded_staleness.check_level)
     if name == "consistent-prefix":
-        return _Checker(consistent_prefix.ALGORITHM, consistent_prefix.check_level, True)
+        return _Checker(consistent_prefix.ALGORITHM, consistent_prefix.check_level)
     if name in COSMOS:
-        return _Checker(
-            presets.ALGORITHM,
-            lambda engine_accesses, explainer, limits: presets.check_level(
-                engine_accesses, explainer, level, limits
-            ),
-            True,
-        )
-    return _Checker(
-        convergence.ALGORITHM,
-        lambda engine_accesses, explainer, limits: convergence.check_level(
-            engine_accesses, explainer, level, limits
-        ),
-        True,
-    )
+        return _Checker(presets.ALGORITHM, presets.check_level)
+    return _Checker(convergence.ALGORITHM, convergence.check_level)
 
 
 def _check_with_tied_times(
@@ -202,6 +171,7 @@ def _check_with_tied_times(
     first = _check_level(worlds.with_times_of(next(orderings)), level, checker, limits)
     if pairs.has_one_order:
         return first
+    # In the history as recorded, tied operations overlap. What is violated there is violated in any order.
     relaxed = _check_level(worlds.with_times_of(history), level, checker, limits)
     if relaxed.verdict is not Verdict.HOLDS:
         return relaxed
@@ -231,20 +201,20 @@ def _check_with_tied_times(
 def _check_level(
     worlds: PossibleWorlds, level: BoundedLevel, checker: _Checker, limits: Limits
 ) -> LevelResult:
+    """Check a level in the certain world, which can refute it, then in the likely one, which can prove it.
+
+    The upper bounds on staleness come with that proof, so they are cleared whenever it is in doubt.
+    """
     start = time.perf_counter()
     explainer = AccessExplainer(worlds.accesses, worlds.seen_by)
-    certain = checker.run(worlds.certain, explainer, limits)
-    verdict, reason, anomalies, measures = (
-        certain.verdict,
-        certain.reason,
-        certain.anomalies,
-        dict(certain.measures),
-    )
+    certain = checker.run(worlds.certain, explainer, level, limits)
+    verdict, reason, anomalies = certain.verdict, certain.reason, certain.anomalies
+    measures = dict(certain.measures)
     if verdict is Verdict.VIOLATED and level.name == "eventual" and worlds.may_miss_pending_write:
         verdict, anomalies = Verdict.UNDECIDED, ()
         reason = "an indeterminate write of a repeated value may have been the last write"
     if verdict is Verdict.HOLDS and worlds.has_ambiguous_reads:
-        likely = checker.run(worlds.likely, explainer, limits)
+        likely = checker.run(worlds.likely, explainer, level, limits)
         measures = bounded_staleness.clear_upper_bounds(measures)
         measures.update((name, value) for name, value in likely.measures.items() if name.startswith("enough"))
         if likely.verdict is not Verdict.HOLDS:
@@ -313,7 +283,8 @@ def _combine_preset_results(
         Verdict.HOLDS,
     )
     summaries = [f"{result.level}: {result.verdict}" for result in part_results]
-    summaries += [f"together: {joint.verdict}"] if joint else []
+    if joint:
+        summaries.append(f"together: {joint.verdict}")
     representative = next(
         (result for result in results if result.verdict is Verdict.UNDECIDED), part_results[0]
     )

@@ -50,10 +50,8 @@ def _subdivide_nanoseconds(
     There is one tick per nanosecond if the positions add nothing to the timestamps, or contradict them.
     """
     count = len(history)
-    positions, times = (
-        np.concatenate([history.invoked, history.returned]),
-        np.concatenate([invoke_times, return_times]),
-    )
+    positions = np.concatenate([history.invoked, history.returned])
+    times = np.concatenate([invoke_times, return_times])
     order = np.argsort(positions, kind="stable")
     order = order[positions[order] != NEVER]
     sorted_times, is_invocation = times[order], order < count

@@ -61,7 +61,8 @@ def check(state: Interpretation, family: Family, levels: Sequence[str], run: Che
             results[index] = search.explain(result, candidates.likely)
         else:
             results[index] = search.decide(result)
-            confirmed += [result.level] if results[index].verdict is Verdict.VIOLATED else []
+            if results[index].verdict is Verdict.VIOLATED:
+                confirmed.append(result.level)
     return results
 
 
@@ -145,7 +146,8 @@ class _Search:
             [result] = self.check(part, choice, [level])
             if result.verdict is Verdict.HOLDS:
                 return Verdict.HOLDS, choice
-            verdict = verdict if result.verdict is Verdict.VIOLATED else Verdict.UNDECIDED
+            if result.verdict is not Verdict.VIOLATED:
+                verdict = Verdict.UNDECIDED
         return verdict, chosen
 
     def explain(self, result: LevelResult, chosen: _Choice) -> LevelResult:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck import _engine
 from dscheck.common.formatting import join_with_and
@@ -16,6 +16,7 @@ from dscheck.consistency.definitions.isolation_levels import (
     IMPLICATIONS,
     LEVELS,
     Level,
+    Order,
     find_violated_levels,
     get_order_suffix,
 )
@@ -26,25 +27,53 @@ WriteOrder = tuple[int, int, int]
 """The earlier writer, the later writer and the key."""
 WriterChoices = Sequence[tuple[int, int, int]]
 """The reader, the key and the assumed writer of each read that has several possible writers."""
-Case = tuple[WriterChoices, list[WriteOrder], list[tuple[WriteOrder, list[Link]]], list[Link]]
-"""One case of a proof: the assumed writers and write orders; lemmas, each with the cycle that its negation
-would close; and the final cycle.
-"""
 CommitCycle = list[tuple[Link, list[Link]]]
 """A cycle in the commit order. Each edge comes with the path that made a write visible to the reader."""
 
 CONTRADICTION: Final = ("no commit order", "contradictory reads")
 """The names of an anomaly whose class depends on the version order or on the choice of writers."""
+_ANOMALY_NAMES = {
+    "monotonic-atomic-view": ("OTV", "observed transaction vanishes"),
+    "read-atomic": ("fractured reads", "only part of a transaction was seen"),
+    "causal": ("causality violation", "an effect without its cause"),
+}
 _LOST_UPDATE: Final = ("lost update", "two transactions replaced the same version")
 """A special case of G-single."""
 
 
+class Case(NamedTuple):
+    """One case of a proof: if the reads have these writers, and the writes these orders, there is a cycle."""
+
+    writers: WriterChoices
+    orders: list[WriteOrder]
+    lemmas: list[tuple[WriteOrder, list[Link]]]
+    """The write orders that follow, each with the cycle that the opposite order would close."""
+    cycle: list[Link]
+
+
+def list_cases(outcome: _engine.StrongLevelReport) -> list[Case]:
+    """Return the proof of a strong level's violation."""
+    return [
+        Case(writers, orders, [(order, _to_links(opposite)) for order, opposite in lemmas], _to_links(cycle))
+        for writers, orders, lemmas, cycle in outcome.cases
+    ]
+
+
+def list_commit_cycles(outcome: _engine.WeakLevelReport) -> list[CommitCycle]:
+    """Return the proof of a weak level's violation: a cycle for each choice of writers."""
+    return [[(Link(*link), _to_links(path)) for link, path in cycle] for _, cycle in outcome.cases]
+
+
+def _to_links(edges: Sequence[tuple[int, int, str, int, int]]) -> list[Link]:
+    return [Link(*edge) for edge in edges]
+
+
 def classify_cycle(explainer: LinkExplainer, cycle: Sequence[Link]) -> tuple[str, str]:
     """Return a cycle's name in Adya's and Elle's terms, and its common name."""
-    kinds = [link[2] for link in cycle]
+    kinds = [link.kind for link in cycle]
     has_predicate = any(explainer.classify(link) == "predicate" for link in cycle)
     rw_count = kinds.count("rw")
-    keys = {link[3] for link in cycle if link[2] in ("rw", "ww")}
+    keys = {link.key for link in cycle if link.kind in ("rw", "ww")}
     suffix = get_order_suffix(kinds)
     if rw_count == 0:
         name, everyday = ("G0", "dirty write") if "wr" not in kinds else ("G1c", "circular information flow")
@@ -73,18 +102,16 @@ def build_anomaly_from_cases(
         witness = Witness(operations=rows, sentence=sentence, minimal=outcome.minimal)
         name, everyday = CONTRADICTION
         return Anomaly(name=name, everyday=everyday, witness=witness)
-    *_, cycle = min(cases, key=lambda case: (len(case[2]), len(case[3])))
-    cycles = [
-        candidate
-        for _, _, lemmas, last in cases
-        for candidate in (last, *(opposite for _, opposite in lemmas))
-    ]
+    cycle = min(cases, key=lambda case: (len(case.lemmas), len(case.cycle))).cycle
+    cycles = []
+    for case in cases:
+        cycles += [case.cycle, *(opposite for _, opposite in case.lemmas)]
     name, everyday = _choose_mildest_name([classify_cycle(explainer, cycle) for cycle in cycles], outcome)
-    names = [explainer.format_name(link[0]) for link in cycle]
+    names = [explainer.format_name(link.source) for link in cycle]
     sentence = f"{join_with_and(names)} form a dependency cycle."
     if len(cases) > 1:
         sentence += f" This is one of {len(cases)} cases, each of which leads to a cycle."
-    keys = {link[3] for link in cycle if link[3] >= 0}
+    keys = {link.key for link in cycle if link.key >= 0}
     witness = Witness(
         operations=rows,
         sentence=sentence,
@@ -109,10 +136,8 @@ def _choose_mildest_name(
     candidates = dict.fromkeys(names)
     for reader, _, blocker, is_real_time, _ in outcome.excluded_writers:
         order = get_order_suffix(["real-time" if is_real_time else "session"])
-        future_read, stale_read = (
-            ("G1c" + order, "circular information flow"),
-            ("G-single" + order, "stale read"),
-        )
+        future_read = ("G1c" + order, "circular information flow")
+        stale_read = ("G-single" + order, "stale read")
         candidates[future_read if blocker == reader else stale_read] = None
     violated = {candidate: _find_all_violated_levels(*candidate) for candidate in candidates}
     return next(
@@ -155,19 +180,26 @@ def _explain_path(explainer: LinkExplainer, links: Sequence[Link]) -> str:
 
 
 def _describe_writer_choices(explainer: LinkExplainer, sources: WriterChoices) -> list[str]:
-    links = [(writer, reader, "wr", key, -1) for reader, key, writer in sources]
+    links = [Link(writer, reader, "wr", key) for reader, key, writer in sources]
     return [explainer.explain(link).removesuffix(".") for link in links]
 
 
 def _describe_write_order(explainer: LinkExplainer, order: WriteOrder) -> str:
     earlier, later, key = order
-    return explainer.explain((earlier, later, "ww", key, -1)).removesuffix(".")
+    return explainer.explain(Link(earlier, later, "ww", key)).removesuffix(".")
 
 
 def build_unexplained_anomaly(explainer: LinkExplainer, cycle: CommitCycle) -> Anomaly:
     """Build an anomaly from the bare cycle, when there is no time to explain its edges."""
-    names = map(explainer.format_name, dict.fromkeys(end for link, _ in cycle for end in link[:2]))
-    numbers = {end for link, path in cycle for edge in (link, *path) for end in (*edge[:2], edge[4])}
+    names = map(
+        explainer.format_name, dict.fromkeys(end for link, _ in cycle for end in (link.source, link.target))
+    )
+    numbers = {
+        end
+        for link, path in cycle
+        for edge in (link, *path)
+        for end in (edge.source, edge.target, edge.reader)
+    }
     witness = Witness(
         operations=tuple(sorted(explainer.get_row(number) for number in numbers if number > 0)),
         sentence=f"{join_with_and(names)} form a cycle in the commit order.",
@@ -184,7 +216,8 @@ def build_weak_level_anomaly(
     if not outcome.cases:
         return build_anomaly_from_cases(explainer, outcome)
     cases = [
-        _build_commit_anomaly(explainer, level, cycle, minimal=outcome.minimal) for _, cycle in outcome.cases
+        _build_commit_anomaly(explainer, level, cycle, minimal=outcome.minimal)
+        for cycle in list_commit_cycles(outcome)
     ]
     simplest = min(cases, key=lambda case: len(case.witness.edges))
     name, everyday = _choose_mildest_name([(case.name, case.everyday) for case in cases], outcome)
@@ -208,48 +241,42 @@ def _build_commit_anomaly(
     explainer: LinkExplainer, level: Level, cycle: CommitCycle, *, minimal: bool
 ) -> Anomaly:
     """Explain a commit-order cycle. If a single read causes it, show the cycle through that read."""
-    overwritten = [(link, path) for link, path in cycle if link[2] == "version"]
+    overwritten = [(link, path) for link, path in cycle if link.kind == "version"]
     if len(overwritten) != 1:
         links = [link for link, _ in cycle]
         name, everyday = ("G1c", "circular information flow")
         if overwritten:
             name, everyday = _ANOMALY_NAMES[level.base]
         reasons = [link for _, path in overwritten for link in path]
-        name += get_order_suffix({link[2] for link in (*links, *reasons)})
-        path_transactions = [end for link in reasons for end in link[:2]]
-        names = join_with_and(explainer.format_name(link[0]) for link in links)
+        name += get_order_suffix({link.kind for link in (*links, *reasons)})
+        path_transactions = [end for link in reasons for end in (link.source, link.target)]
+        names = join_with_and(explainer.format_name(link.source) for link in links)
         sentence = explainer.explain_fractured_read(links) or f"{names} form a cycle in the commit order."
         witness = _build_witness(explainer, links, sentence, path_transactions, minimal=minimal)
         return Anomaly(name=name, everyday=everyday, witness=witness)
-    (newer, older, _, key, reader), path = overwritten[0]
-    index = [link for link, _ in cycle].index(overwritten[0][0])
+    [(stale, path)] = overwritten
+    newer, older, key, reader = stale.source, stale.target, stale.key, stale.reader
+    index = [link for link, _ in cycle].index(stale)
     between = [link for link, _ in cycle[index + 1 :] + cycle[:index]]
-    links = [(reader, newer, "rw", key, -1), *path]
+    links = [Link(reader, newer, "rw", key), *path]
     name, everyday = _classify_stale_read(level, links, key)
-    name += get_order_suffix({link[2] for link in (*links, *between)})
+    name += get_order_suffix({link.kind for link in (*links, *between)})
     sentence = explainer.explain_stale_read(reader, older, newer, key)
     details = tuple(explainer.explain(link) for link in between)
     if older and details:
         details = (f"{explainer.format_name(older)} wrote the older version:", *details)
-    others = [end for link in between for end in link[:2]]
+    others = [end for link in between for end in (link.source, link.target)]
     witness = replace(_build_witness(explainer, links, sentence, others, minimal=minimal), details=details)
     return Anomaly(name=name, everyday=everyday, witness=witness, key=explainer.get_key(key))
 
 
-_ANOMALY_NAMES = {
-    "monotonic-atomic-view": ("OTV", "observed transaction vanishes"),
-    "read-atomic": ("fractured reads", "only part of a transaction was seen"),
-    "causal": ("causality violation", "an effect without its cause"),
-}
-
-
 def _classify_stale_read(level: Level, links: list[Link], key: int) -> tuple[str, str]:
-    kinds = {link[2] for link in links[1:]}
+    kinds = {link.kind for link in links[1:]}
     if kinds == {"wr"} and len(links) == 2:
-        if links[1][3] == key:
+        if links[1].key == key:
             return "non-repeatable read", "two versions of one key in one transaction"
         return _ANOMALY_NAMES[level.base if level.base != "causal" else "read-atomic"]
-    if kinds == {"session"} and level.order != "nothing":
+    if kinds == {"session"} and level.order is not Order.NONE:
         return "G-single", "stale read of the session's own write"
     if kinds == {"real-time"}:
         return "G-single", "stale read"
@@ -259,7 +286,7 @@ def _classify_stale_read(level: Level, links: list[Link], key: int) -> tuple[str
 def _build_witness(
     explainer: LinkExplainer, links: list[Link], sentence: str, others: list[int], *, minimal: bool
 ) -> Witness:
-    numbers = {end for link in links for end in (*link[:2], link[4])} | set(others)
+    numbers = {end for link in links for end in (link.source, link.target, link.reader)} | set(others)
     return Witness(
         operations=tuple(sorted(explainer.get_row(number) for number in numbers if number > 0)),
         sentence=sentence,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import Any
+from typing import Any, NamedTuple
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.isolation.explanations import describe_real_time_order, iter_reads
@@ -14,8 +14,17 @@ from dscheck.consistency.level_result import Edge
 from dscheck.consistency.operation_formatting import format_dependency, format_transaction, format_value
 from dscheck.histories.history import WRITE
 
-Link = tuple[int, int, str, int, int]
-"""An edge from the engine: source and target transaction numbers, kind, key number or -1, reader or -1."""
+
+class Link(NamedTuple):
+    """An edge between two transactions, in the engine's numbers of transactions and keys."""
+
+    source: int
+    target: int
+    kind: str
+    key: int
+    """-1 for a session or real-time edge."""
+    reader: int = -1
+    """The transaction whose read forces the edge, if it needs one."""
 
 
 class LinkExplainer:
@@ -55,11 +64,9 @@ class LinkExplainer:
         """Explain why the source precedes the target."""
         source, target, _, key, reader = link
         kind = self.classify(link)
-        earlier, later, key_text = (
-            self.format_name(source),
-            self.format_name(target),
-            f"key {format_value(self.get_key(key))}",
-        )
+        earlier = self.format_name(source)
+        later = self.format_name(target)
+        key_text = f"key {format_value(self.get_key(key))}"
         if self._facts.is_set and key >= 0:
             return self._explain_set_edge(kind, earlier, later, *self.get_key(key))
         match kind:
@@ -85,10 +92,7 @@ class LinkExplainer:
                 first, second = self.format_last_write(source, key), self.format_last_write(target, key)
                 return f"{earlier} wrote {first} to {key_text} before {later} wrote {second}."
             case _:
-                read = (
-                    f"{self.format_name(reader)} read {self.format_last_write(target, key)} from "
-                    f"{key_text}, written by {later}"
-                )
+                read = f"{self.format_name(reader)} read {self._describe_version(target, key)}"
                 visible = f"the write of {self.format_last_write(source, key)} by {earlier} was visible to it"
                 return f"{read}, although {visible}. So {earlier} committed before {later}."
 
@@ -143,7 +147,7 @@ class LinkExplainer:
             counts: Counter[int] = Counter()
             for _, _, blocker, _, count in group:
                 counts[blocker] += count
-            counts = +counts
+            counts = +counts  # drops the zeros
             if not counts:
                 continue  # only the initial state was excluded
             later_writers = counts.pop(reader, 0)
@@ -151,7 +155,8 @@ class LinkExplainer:
                 f"{count:,} ran before {self._describe_write(blocker, key)}"
                 for blocker, count in counts.items()
             ]
-            reasons += [f"{later_writers:,} ran after the read"] if later_writers else []
+            if later_writers:
+                reasons.append(f"{later_writers:,} ran after the read")
             writers = plural(later_writers + counts.total(), "more transaction")
             read = self._describe_read(reader, key)
             yield f"{writers} wrote the value that {read}, but cannot be its source: {' and '.join(reasons)}."
@@ -173,31 +178,20 @@ class LinkExplainer:
 
     def explain_fractured_read(self, cycle: Sequence[Link]) -> str:
         """Explain a reader that saw part of each of two transactions; return "" for any other cycle."""
-        match cycle:
-            case [
-                (left, right, "version", first_key, reader),
-                (_, _, "version", second_key, second_reader),
-            ] if (
-                reader == second_reader
-                and first_key != second_key
-                and left
-                and right
-                and not self._facts.is_set
-            ):
-                first = (
-                    f"{self.format_last_write(right, first_key)} from key "
-                    f"{format_value(self.get_key(first_key))}, "
-                    f"written by {self.format_name(right)}"
-                )
-                second = (
-                    f"{self.format_last_write(left, second_key)} from key "
-                    f"{format_value(self.get_key(second_key))}, "
-                    f"written by {self.format_name(left)}"
-                )
-                return (
-                    f"{self.format_name(reader)} read {first}, and {second}, although each wrote both keys."
-                )
-        return ""
+        if self._facts.is_set or [link.kind for link in cycle] != ["version", "version"]:
+            return ""
+        first, second = cycle
+        has_initial_state = 0 in (first.source, first.target)
+        if first.reader != second.reader or first.key == second.key or has_initial_state:
+            return ""
+        return (
+            f"{self.format_name(first.reader)} read {self._describe_version(first.target, first.key)}, "
+            f"and {self._describe_version(first.source, second.key)}, although each wrote both keys."
+        )
+
+    def _describe_version(self, writer: int, key: int) -> str:
+        value = self.format_last_write(writer, key)
+        return f"{value} from key {format_value(self.get_key(key))}, written by {self.format_name(writer)}"
 
     def format_last_write(self, number: int, key: int) -> str:
         """Format the last value that a transaction wrote to a key."""

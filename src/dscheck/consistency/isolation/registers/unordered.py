@@ -18,11 +18,13 @@ from dscheck import _engine
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, canonicalize
+from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, Order, canonicalize
 from dscheck.consistency.isolation.registers.cycles import (
     build_anomaly_from_cases,
     build_unexplained_anomaly,
     build_weak_level_anomaly,
+    list_cases,
+    list_commit_cycles,
 )
 from dscheck.consistency.isolation.registers.explanations import LinkExplainer
 from dscheck.consistency.isolation.registers.facts import (
@@ -35,17 +37,18 @@ from dscheck.consistency.level_result import (
     Anomaly,
     LevelResult,
     append_doubts,
+    choose_verdict,
     describe_abort,
 )
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import History
 
-NEAR_LINEAR: Final = (
-    *("causal", "read-atomic", "monotonic-atomic-view", "read-committed", "read-uncommitted"),
-)
+NEAR_LINEAR: Final = ("causal", "read-atomic", "monotonic-atomic-view", "read-committed", "read-uncommitted")
 """Levels that need no search over version orders, strongest first."""
 SEARCHED: Final = ("serializable", "repeatable-read", "snapshot-isolation", "prefix", "parallel-snapshot")
 """Levels that need a search over version orders."""
+ENGINE_ORDERS: Final = {Order.NONE: "nothing", Order.SESSION: "sessions", Order.REAL_TIME: "time"}
+"""The names by which the engine's two searches take an order."""
 
 _ALGORITHMS = {
     **dict.fromkeys(NEAR_LINEAR, "AWDIT (PLDI 2025)"),
@@ -92,10 +95,10 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         find = _saturate if level.base in NEAR_LINEAR else _search
         anomalies, abort_reason = find(transactions, level, limits)
     gaps = list(transactions.gaps)
-    if level.order == "time" and not transactions.history.ordered_in_time:
+    if level.order is Order.REAL_TIME and not transactions.history.ordered_in_time:
         gaps.append("the history has no real-time order between sessions")
-    doubts = [*gaps, *([] if abort_reason is None else [f"the search stopped: {abort_reason}"])]
-    verdict = Verdict.VIOLATED if anomalies else Verdict.UNDECIDED if doubts else Verdict.HOLDS
+    doubts = gaps if abort_reason is None else [*gaps, f"the search stopped: {abort_reason}"]
+    verdict = choose_verdict(anomalies, doubts)
     return LevelResult(
         level=name,
         verdict=verdict,
@@ -120,7 +123,7 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
     outcome = _engine.check_weak_level(
         transactions.facts,
         level.base,
-        level.order,
+        ENGINE_ORDERS[level.order],
         seconds=limits.seconds,
         memory=limits.memory,
         explain=_limit_minimize_seconds(limits),
@@ -133,8 +136,8 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
             transactions, ambiguous_reads.most_common()
         )
     explainer, interrupted = LinkExplainer(transactions), INTERRUPT_REASON if outcome.interrupted else None
-    cycle = outcome.cases[0][1] if outcome.cases else []
-    if any(link[2] == "untold" for link, _ in cycle):
+    cycle = list_commit_cycles(outcome)[0] if outcome.cases else []
+    if any(link.kind == "untold" for link, _ in cycle):  # the engine had no time to explain the edge
         return (build_unexplained_anomaly(explainer, cycle),), interrupted
     try:
         anomaly = build_weak_level_anomaly(explainer, level, outcome)
@@ -153,7 +156,7 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
     outcome = _engine.check_strong_level(
         transactions.facts,
         base,
-        level.order,
+        ENGINE_ORDERS[level.order],
         seconds=limits.seconds,
         memory=limits.memory,
         explain=_limit_minimize_seconds(limits),
@@ -166,7 +169,7 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
         return (), reason + _describe_ambiguous_reads(transactions, outcome.ambiguous_keys)
     explainer = LinkExplainer(transactions)
     try:
-        anomaly = build_anomaly_from_cases(explainer, outcome, outcome.cases)
+        anomaly = build_anomaly_from_cases(explainer, outcome, list_cases(outcome))
     except ABORT_EXCEPTIONS as error:
         return (build_anomaly_from_cases(explainer, outcome),), describe_abort(error)
     return (anomaly,), INTERRUPT_REASON if outcome.interrupted else None

@@ -43,15 +43,19 @@ def _explain_overlapping_zones(history: History, rows: Sequence[int]) -> str:
 
 
 def _explain_nested_zone(history: History, rows: Sequence[int]) -> str:
-    last, first = cite(history, rows[3]), cite(history, rows[2])
-    if rows[2] == rows[3] and rows[0] >= len(history):
-        is_direct = history.result[rows[1]] == NIL or not history.calls("cas").any()
+    """Explain a value that must be written within the period in which the register must hold another."""
+    zone_start, zone_end, inner_first, inner_last = rows[:4]
+    first = cite(history, inner_first)
+    if inner_first == inner_last and zone_start >= len(history):
+        is_direct = history.result[zone_end] == NIL or not history.calls("cas").any()
         value = "the initial value" if is_direct else "the initial value or a compare-and-set's update of it"
-        return f"{cite(history, rows[1])} observed {value}, although {first} had completed"
+        return f"{cite(history, zone_end)} observed {value}, although {first} had completed"
     excluded = first
-    if rows[2] != rows[3]:
+    if inner_first != inner_last:
+        last = cite(history, inner_last)
         excluded = f"the value of {last}, which must be written by the completion of {first}"
-    value, period = _format_zone_value(history, rows[:2]), _format_zone(history, rows[0], rows[1])
+    value = _format_zone_value(history, [zone_start, zone_end])
+    period = _format_zone(history, zone_start, zone_end)
     return f"the register must hold {value} {period}, which leaves no time for {excluded}"
 
 

@@ -69,8 +69,9 @@ def _find_decrease(history: History, rows: Codes, ranks: Mapping[int, int]) -> _
 
 def _rank_results(history: History, rows: Codes) -> dict[int, int] | None:
     """Map the code of each result to its numeric rank; None if some result is not a number."""
-    start = history.metadata.initial
-    codes = np.unique([*history.result[rows], *(() if start is None else [history.values.code(start)])])
+    codes = np.unique(history.result[rows])
+    if history.metadata.initial is not None:
+        codes = np.union1d(codes, [history.values.code(history.metadata.initial)])
     if not len(codes) or codes[-1] < COMPOUND:
         return {code: place for place, code in enumerate(codes.tolist())}
     values = {code: history.values.value(code) for code in codes.tolist()}

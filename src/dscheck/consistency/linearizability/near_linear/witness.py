@@ -38,7 +38,10 @@ _PUTS: Final = list_names(lambda one: one.overwrites, synonyms=False) | {
 }
 _UNIQUE_VALUE_TYPES: Final = (
     *explanations.REGISTERS,
-    *("queue", "unordered-queue", "stack", "priority-queue"),
+    "queue",
+    "unordered-queue",
+    "stack",
+    "priority-queue",
 )
 """The data types in which an observed value identifies the operation that wrote it."""
 

@@ -13,7 +13,7 @@ given, a single order must satisfy both. Both properties are local, so each key 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -33,15 +33,29 @@ ALGORITHM: Final = (
     "Shah 2011)"
 )
 _MAX_VERSIONS_SHOWN: Final = 20
-_KeyBounds = tuple[int, int, int, str, Sequence[Sequence[int]]]
-"""The key number, the lower and upper bound on its staleness, the kind of proof of the lower bound, and the
-versions in that proof, the stale one first.
-
-A version is three accesses: the write, the first to complete among the write and its reads, and the last
-read.
-"""
 INFINITE_STALENESS: Final = 2**63 - 1
 """The bound when no amount of staleness explains the reads."""
+
+
+class _Version(NamedTuple):
+    """A written value, as three accesses; -1 stands for none."""
+
+    write: int
+    first_completed: int
+    """The first to complete among the write and its reads. By then the write had taken effect."""
+    last_read: int
+
+
+class _KeyBounds(NamedTuple):
+    """The bounds on the staleness of one key."""
+
+    key_number: int
+    lower: int
+    upper: int
+    proof: str
+    """The kind of proof of the lower bound."""
+    versions: Sequence[_Version]
+    """The versions in that proof, the stale one first."""
 
 
 def check_level(
@@ -128,8 +142,8 @@ def _check_bound(
     if stop:
         return Finding(stop=stop)
     minimum = 1 if measure == "versions" else 0
-    lower = max([minimum, *(bounds[1] for bounds in ranges)])
-    upper = max([minimum, *(bounds[2] for bounds in ranges)])
+    lower = max([minimum, *(low for _, low, _, _, _ in ranges)])
+    upper = max([minimum, *(high for _, _, high, _, _ in ranges)])
     name = "k" if measure == "versions" else "t"
     sufficient = upper + 1 if upper == minimum and _has_cas_writes(explainer) else upper
     measures = {
@@ -137,10 +151,14 @@ def _check_bound(
         f"enough_{name}": None if upper == INFINITE_STALENESS else sufficient,
     }
     limit = INFINITE_STALENESS - 1 if bound is None else bound
-    violating = [bounds for bounds in ranges if bounds[1] > limit]
+    violating = [
+        _KeyBounds(key_number, low, high, proof, [_Version(*version) for version in versions])
+        for key_number, low, high, proof, versions in ranges
+        if low > limit
+    ]
     if violating:
-        worst = max(violating, key=lambda bounds: bounds[1])
-        assert bound is not None or worst[1] == INFINITE_STALENESS
+        worst = max(violating, key=lambda bounds: bounds.lower)
+        assert bound is not None or worst.lower == INFINITE_STALENESS
         anomaly = _build_anomaly(explainer, measure, worst, limit, len(violating))
         return Finding((anomaly,), measures=measures)
     return Finding(doubt=_explain_undecided(explainer, measure, (lower, upper), limit), measures=measures)
@@ -170,18 +188,18 @@ def _has_cas_writes(explainer: AccessExplainer) -> bool:
 def _build_anomaly(
     explainer: AccessExplainer, measure: str, worst: _KeyBounds, limit: int, key_count: int
 ) -> Anomaly:
-    _, lower, _, kind, versions = worst
+    lower, proof, versions = worst.lower, worst.proof, worst.versions
     if lower == INFINITE_STALENESS:
         return _build_unbounded_anomaly(explainer, worst, key_count)
-    if kind == "orders":
+    if proof == "orders":
         return _build_exhaustive_anomaly(explainer, measure, worst, limit, key_count)
     is_time = measure == "time"
     is_borderline = is_time and lower == 1
     lag = format_span(lower) if is_time else plural(lower - 1, "version")
     (older, _, read), (newer, seen, other_read) = versions[0], versions[-1]
-    shown, details = _select_versions(kind, versions, limit)
+    shown, details = _select_versions(proof, versions, limit)
     staleness_text = "was no longer current" if is_borderline else f"was at least {lag} old"
-    if kind == "either":
+    if proof == "either":
         staleness_text = staleness_text if is_time else "did not return the latest version"
         sentence = (
             f"{explainer.describe(read)} after {explainer.format_value(newer)} had taken effect, and "
@@ -199,7 +217,7 @@ def _build_anomaly(
             else "which is not the latest version in any order of the writes"
         )
         sentence = f"{first}; then {explainer.describe(read)}, {staleness_text}"
-    accesses = _select_witness_accesses(explainer, kind, shown, is_time=is_time)
+    accesses = _select_witness_accesses(explainer, proof, shown, is_time=is_time)
     name = "stale read" if is_time else f"not {limit}-atomic"
     everyday = "a read was stale" if is_borderline else f"a read was at least {lag} behind"
     witness = explainer.build_witness(
@@ -211,33 +229,37 @@ def _build_anomaly(
 
 
 def _select_witness_accesses(
-    explainer: AccessExplainer, kind: str, shown: Sequence[Sequence[int]], *, is_time: bool
+    explainer: AccessExplainer, proof: str, shown: Sequence[_Version], *, is_time: bool
 ) -> list[int]:
     """Return the accesses that the proof needs for these versions."""
     begin, end = (explainer.accesses.columns[name] for name in ("begin", "end"))
-    older, read = shown[0][0], shown[0][2]
-    first = min(int(begin[version[0]]) for version in shown[1:])
-    read_start = int(begin[read])
-    if kind == "either":
-        first = int(begin[shown[1][2]])
-    accesses = [older, read]
-    for write, seen, last_read in shown[1:]:
-        accesses += [write, seen] if is_time or int(end[write]) >= read_start else [write]
-        accesses += [last_read] if kind == "either" else []
-    if older >= 0 and int(end[older]) >= first:
-        accesses.append(shown[0][1])
+    stale, *newer = shown
+    accesses = [stale.write, stale.last_read]
+    for version in newer:
+        accesses.append(version.write)
+        # If a write overlaps the stale read, another access must show that it had taken effect.
+        if is_time or end[version.write] >= begin[stale.last_read]:
+            accesses.append(version.first_completed)
+        if proof == "either":
+            accesses.append(version.last_read)
+    if proof == "either":
+        newer_begin = begin[newer[0].last_read]
+    else:
+        newer_begin = min(begin[version.write] for version in newer)
+    if stale.write >= 0 and end[stale.write] >= newer_begin:
+        accesses.append(stale.first_completed)
     return [access for access in accesses if access >= 0]
 
 
 def _select_versions(
-    kind: str, versions: Sequence[Sequence[int]], limit: int
-) -> tuple[Sequence[Sequence[int]], tuple[str, ...]]:
+    proof: str, versions: Sequence[_Version], limit: int
+) -> tuple[Sequence[_Version], tuple[str, ...]]:
     """Return the versions to show in a witness, and a note on anything omitted."""
-    if kind == "known":
+    if proof == "known":
         return versions, ("the proof also uses the recorded version order",)
     newer = len(versions) - 1
     count = min(limit, _MAX_VERSIONS_SHOWN)
-    if kind != "many" or newer <= count:
+    if proof != "many" or newer <= count:
         return versions, ()
     remark = "the proof also uses others" if count < limit else "enough to violate the bound"
     return [versions[0], *versions[-count:]], (f"{count} of {newer} newer versions are shown: {remark}",)
@@ -254,8 +276,8 @@ def _build_exhaustive_anomaly(
     explainer: AccessExplainer, measure: str, worst: _KeyBounds, limit: int, key_count: int
 ) -> Anomaly:
     """Build the anomaly for a key whose orders were all tried, so that there is no small witness."""
-    number, lower, *_ = worst
-    accesses = _find_accesses_of_key(explainer, number)
+    lower = worst.lower
+    accesses = _find_accesses_of_key(explainer, worst.key_number)
     is_time = measure == "time"
     allowed = "the latest version" if is_time or lower == 2 else f"one of the {lower - 1:,} latest versions"
     sentence = (
@@ -273,26 +295,32 @@ def _build_exhaustive_anomaly(
 
 
 def _build_unbounded_anomaly(explainer: AccessExplainer, worst: _KeyBounds, key_count: int) -> Anomaly:
-    number, _, _, kind, versions = worst
+    proof, versions = worst.proof, worst.versions
     shown = [access for version in versions for access in version if access >= 0]
-    if kind == "future":
-        read = versions[0][2]
+    if proof == "future":
+        read = versions[0].last_read
         sentence = f"{explainer.describe(read)}, but that value was written only after the read completed"
         witness: Witness = explainer.build_witness(shown, sentence, minimal=True)
         return Anomaly(
-            name="future read", everyday="a value was read before it was written", witness=witness,
-            key=explainer.get_key(read), count=key_count,
-        )  # fmt: skip
+            name="future read",
+            everyday="a value was read before it was written",
+            witness=witness,
+            key=explainer.get_key(read),
+            count=key_count,
+        )
     sentence = "the recorded version order contradicts real time, so no bound explains the reads"
-    if kind == "known":
+    if proof == "known":
         (older, _, _), (newer, _, _) = versions
         sentence = (
             f"{explainer.describe(older)} after {explainer.describe(newer)}, "
             "but the recorded version order has these writes in the opposite order"
         )
     else:
-        shown = _find_accesses_of_key(explainer, number)
+        shown = _find_accesses_of_key(explainer, worst.key_number)
     return Anomaly(
-        name="version order contradicts real time", everyday="a newer write was overwritten by an older one",
-        witness=explainer.build_witness(shown, sentence), key=explainer.get_key(shown[0]), count=key_count,
-    )  # fmt: skip
+        name="version order contradicts real time",
+        everyday="a newer write was overwritten by an older one",
+        witness=explainer.build_witness(shown, sentence),
+        key=explainer.get_key(shown[0]),
+        count=key_count,
+    )

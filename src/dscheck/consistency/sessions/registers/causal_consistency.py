@@ -13,10 +13,11 @@ a single source. Compare-and-sets and lists give evidence of the version order, 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck import _engine
 from dscheck.common.limits import Limits
+from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
 from dscheck.consistency.sessions.explanations import AccessExplainer
 
@@ -40,36 +41,48 @@ _COMMON_NAMES: Final = {
 }
 
 
+class _Step(NamedTuple):
+    """Two ordered accesses."""
+
+    earlier: int
+    later: int
+    read: int = -1
+    """The read that shows their order, if that needs one."""
+
+
 def check_level(
-    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: str, limits: Limits
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
     """Report the first bad pattern found, if any."""
-    pattern, stop = engine_accesses.pattern(level, seconds=limits.seconds, memory=limits.memory)
+    pattern, stop = engine_accesses.pattern(level.name, seconds=limits.seconds, memory=limits.memory)
     if stop:
         return Finding(stop=stop)
     if pattern is None:
         return Finding()
-    name, accesses, reasons, session, past = pattern
-    return Finding((_build_anomaly(explainer, name, (accesses, reasons, past), session),))
+    return Finding((_build_anomaly(explainer, *pattern),))
 
 
 def _build_anomaly(
-    explainer: AccessExplainer, name: str, pattern: tuple[list[int], list[int], list[int]], session: int
+    explainer: AccessExplainer,
+    name: str,
+    accesses: list[int],
+    reasons: list[int],
+    session: int,
+    past: list[int],
 ) -> Anomaly:
-    accesses, reasons, past = pattern
     is_cyclic = name.startswith("Cyclic")
-    steps = list(zip(accesses, [*accesses[1:], *accesses[:1]], reasons, strict=True))
-    steps = steps if is_cyclic else steps[:-1]
-    steps = _merge_session_steps(
-        explainer, steps, _find_overwrite(explainer, accesses) if name == "WriteCORead" else -1
-    )
+    successors = [*accesses[1:], accesses[0]]
+    steps = [_Step(*step) for step in zip(accesses, successors, reasons, strict=True)]
+    if not is_cyclic:
+        steps.pop()
+    newer = _find_overwrite(explainer, accesses) if name == "WriteCORead" else -1
+    steps = _merge_session_steps(explainer, steps, keep=newer)
     edges = tuple(_build_edge(explainer, *step) for step in steps)
     view = f" in the view of {explainer.format_session(session)}" if session >= 0 else ""
     first, last = explainer.describe(accesses[0]), explainer.describe(accesses[-1])
     if is_cyclic:
-        sentence = explainer.describe_cycle(step[0] for step in steps) + view
+        sentence = explainer.describe_cycle(step.earlier for step in steps) + view
     elif name == "WriteCORead":
-        newer = _find_overwrite(explainer, accesses)
         write = f": {explainer.describe(newer)}" if newer >= 0 else ""
         sentence = f"{last}, although that value was overwritten in its causal past{view}{write}"
     else:
@@ -79,10 +92,6 @@ def _build_anomaly(
     return Anomaly(
         name=name, everyday=_COMMON_NAMES[name], witness=witness, key=explainer.get_key(accesses[-1])
     )
-
-
-_Step = tuple[int, int, int]
-"""An access, a later access, and the read that shows their order, or -1."""
 
 
 def _find_overwrite(explainer: AccessExplainer, accesses: Sequence[int]) -> int:
@@ -98,15 +107,16 @@ def _merge_session_steps(explainer: AccessExplainer, steps: Sequence[_Step], kee
     """Merge consecutive steps within a session, but keep the access `keep` as an end point."""
     merged: list[_Step] = []
     for step in steps:
-        is_mergeable = _is_session_step(explainer, step) and step[0] != keep
+        is_mergeable = _is_session_step(explainer, step) and step.earlier != keep
         if merged and is_mergeable and _is_session_step(explainer, merged[-1]):
-            merged[-1] = (merged[-1][0], step[1], -1)
+            merged[-1] = _Step(merged[-1].earlier, step.later)
         else:
             merged.append(step)
-    if len(merged) > 2 and merged[-1][1] == merged[0][0]:
+    if len(merged) > 2:
         first, last = merged[0], merged[-1]
-        if _is_session_step(explainer, first) and _is_session_step(explainer, last):
-            merged[0] = (last[0], first[1], -1)
+        is_cycle = last.later == first.earlier
+        if is_cycle and _is_session_step(explainer, first) and _is_session_step(explainer, last):
+            merged[0] = _Step(last.earlier, first.later)
             del merged[-1]
     return merged
 

@@ -14,6 +14,7 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.common.limits import Limits
+from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Finding
 from dscheck.consistency.sessions.accesses import SHADOWED
 from dscheck.consistency.sessions.explanations import AccessExplainer
@@ -26,7 +27,9 @@ ALGORITHM: Final = (
 )
 
 
-def check_level(engine_accesses: _engine.Accesses, explainer: AccessExplainer, limits: Limits) -> Finding:
+def check_level(
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, _level: BoundedLevel, limits: Limits
+) -> Finding:
     """Check whether such an order of the writes exists."""
     if (read := _find_intermediate_read(engine_accesses, explainer)) is not None:
         return Finding((read,))

@@ -43,10 +43,8 @@ def check_level(
     key = columns["key"][origin].astype(np.int64)
     pending = columns["flags"][origin].astype(np.int64) & PENDING != 0
     time_columns = ("started", "ended") if level.time is not None else ("begin", "end")
-    begin, end = (
-        columns[time_columns[0]][origin].astype(np.int64),
-        columns[time_columns[1]][origin].astype(np.int64),
-    )
+    begin = columns[time_columns[0]][origin].astype(np.int64)
+    end = columns[time_columns[1]][origin].astype(np.int64)
     quiescent_at = _compute_quiescence_times(
         key, pending, columns["row"][origin].astype(np.int64), (origin, source), end
     )

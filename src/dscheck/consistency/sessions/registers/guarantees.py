@@ -20,6 +20,7 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.common.limits import Limits
+from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
 from dscheck.consistency.operation_formatting import format_location
 from dscheck.consistency.sessions.explanations import AccessExplainer
@@ -43,18 +44,21 @@ _COMMON_NAMES: Final = {
 
 
 def check_level(
-    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: str, limits: Limits
+    engine_accesses: _engine.Accesses, explainer: AccessExplainer, level: BoundedLevel, limits: Limits
 ) -> Finding:
     """Find the sessions that violate a guarantee. This is exact if every read has a single source."""
-    violations, stop = engine_accesses.find_violations(level, seconds=limits.seconds, memory=limits.memory)
+    violations, stop = engine_accesses.find_violations(
+        level.name, seconds=limits.seconds, memory=limits.memory
+    )
     if stop:
         return Finding(stop=stop)
     doubt = None
-    if level in GUARANTEES[:2] and dict(engine_accesses.counts())["contradictory"]:
+    constrains_reads = level.name in ("read-your-writes", "monotonic-reads")
+    if constrains_reads and dict(engine_accesses.counts())["contradictory"]:
         doubt = "for some keys, no version order is consistent with the history"
     source = _map_reads_to_writes(engine_accesses) if violations else {}
     anomalies = tuple(
-        _build_anomaly(explainer, level, violation, source)
+        _build_anomaly(explainer, level.name, violation, source)
         for violation in violations[:_MAX_SESSIONS_REPORTED]
     )
     if violations and not dict(engine_accesses.counts())["evidence"]:

@@ -11,6 +11,10 @@ Azure/azure-cosmos-tla.)
     cosmos-eventual             replicas converge once writes have stopped
 
 A lag of K versions means that a read returns one of the K + 1 latest versions.
+
+A single execution must satisfy all levels of a preset. Each level may hold under its own version order
+although no order satisfies all. For example, a session reads 1, writes 2 and reads 1 again.
+Writes-follow-reads puts 2 after 1, and read-your-writes puts 1 after 2.
 """
 
 from __future__ import annotations
@@ -37,6 +41,13 @@ COSMOS: Final = (
     "cosmos-eventual",
 )
 """Strongest first."""
+ALGORITHM: Final = (
+    "one write order for all levels: acyclicity, O(n log n); transactions as in consistent-prefix"
+)
+_ANOMALY_NAME: Final = "no common order"
+_COMMON_NAME: Final = "each level can be satisfied separately, but no single execution satisfies them all"
+_IS_WRITE: Final = -2
+"""The source that the engine reports for an access that is a write."""
 
 
 def expand_preset(preset: BoundedLevel) -> tuple[BoundedLevel, ...]:
@@ -58,13 +69,6 @@ def expand_preset(preset: BoundedLevel) -> tuple[BoundedLevel, ...]:
             return (prefix,)
         case _:
             return (BoundedLevel("eventual", time=preset.time),)
-
-
-ALGORITHM: Final = (
-    "one write order for all levels: acyclicity, O(n log n); transactions as in consistent-prefix"
-)
-_ANOMALY_NAME: Final = "no common order"
-_COMMON_NAME: Final = "each level can be satisfied separately, but no single execution satisfies them all"
 
 
 def check_level(
@@ -121,18 +125,18 @@ def _explain_step(
 ) -> tuple[list[int], Edge]:
     """Return the accesses that force one write before another, and the edge between the writes."""
     row = explainer.accesses.columns["row"]
+
+    def list_reads_of(write: int) -> list[int]:
+        return [access for access, source in sources.items() if source >= 0 and row[source] == row[write]]
+
     if not explainer.is_session_ordered(earlier, later):
-        for read in (
-            access for access, source in sources.items() if source >= 0 and row[source] == row[earlier]
-        ):
+        for read in list_reads_of(earlier):
             if explainer.is_session_ordered(read, later):
                 reason = f"{explainer.describe(read)} and then {explainer.format_action(later)}"
                 return [read], explainer.build_edge(earlier, later, "session", reason)
-        for read in (
-            access for access, source in sources.items() if source >= 0 and row[source] == row[later]
-        ):
+        for read in list_reads_of(later):
             prior = _find_previous_access(explainer, sources, read)
-            version = prior if sources.get(prior) == -2 else sources.get(prior, -1)
+            version = prior if sources.get(prior) == _IS_WRITE else sources.get(prior, -1)
             if version >= 0 and row[version] == row[earlier]:
                 reason = f"{explainer.describe(prior)} and then {explainer.format_action(read)}"
                 return [prior, read], explainer.build_edge(earlier, later, "session", reason)

@@ -40,10 +40,8 @@ def measure_staleness(engine_accesses: _engine.Accesses, accesses: SessionAccess
     if not accesses.history.ordered_in_time or not dict(engine_accesses.counts())["reads"]:
         return {}
     has_clock = accesses.history.invoke_time is not None and accesses.history.return_time is not None
-    return {
-        measure: _compute_distribution(engine_accesses, accesses, measure)
-        for measure in ("versions", "time")[: 1 + has_clock]
-    }
+    measures = ("versions", "time") if has_clock else ("versions",)
+    return {measure: _compute_distribution(engine_accesses, accesses, measure) for measure in measures}
 
 
 def _compute_distribution(
@@ -125,10 +123,8 @@ def format_measures(measures: Mapping[str, Any]) -> Iterator[str]:
         if not distribution["reads"]:
             continue
         stale = distribution["stale"]
-        share, confidence = (
-            _format_range(stale["between"], format_percent),
-            _format_range(stale["confidence"], format_percent),
-        )
+        share = _format_range(stale["between"], format_percent)
+        confidence = _format_range(stale["confidence"], format_percent)
         reads = plural(distribution["reads"], "read")
         yield f"stale by {measure}: {share} of {reads} (95 % confidence: {confidence})"
         format_lag = format_span if measure == "time" else str

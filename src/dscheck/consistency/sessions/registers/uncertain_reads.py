@@ -24,7 +24,7 @@ from dscheck.consistency.sessions.accesses import PENDING, IntArray, SessionAcce
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.registers import contradictions
-from dscheck.histories.history import FAIL, History
+from dscheck.histories.history import FAIL, READ, History
 
 
 @dataclass(frozen=True)
@@ -106,9 +106,10 @@ class PossibleWorlds:
     @cached_property
     def likely_world_doubt(self) -> str | None:
         """The reason why the likely world is invalid, if it is."""
-        if self.has_ambiguous_reads and len(np.frombuffer(self.likely.unknown()[0], np.int64)) > len(
-            self.thin_air
-        ):
+        if not self.has_ambiguous_reads:
+            return None
+        likely_thin_air = np.frombuffer(self.likely.unknown()[0], np.int64)
+        if len(likely_thin_air) > len(self.thin_air):
             return "a read may have seen a compare-and-set whose expected value was never written"
         return None
 
@@ -149,20 +150,19 @@ class PossibleWorlds:
         if micro is None:
             return False
         is_failed = np.repeat(failed, np.diff(micro.offsets))
-        return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != 0)).any())
+        return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != READ)).any())
 
     def list_warnings(self, level: str, *, is_violated: bool = False) -> tuple[str, ...]:
         """List the reasons why a verdict is weaker than it looks. A violation is never vacuous."""
         counts, warnings = self.counts, []
         is_vacuous = not (is_violated or self.has_ambiguous_reads or len(self.thin_air))
-        if not counts["reads"]:
-            warnings += ["nothing was read, so no violation was possible"] * is_vacuous
-        elif not counts["writes"]:
-            warnings += ["nothing was written, so no violation was possible"] * is_vacuous
-        else:
+        if counts["reads"] and counts["writes"]:
             written = np.unique(self.accesses.columns["key"][self.accesses.columns["write"] != 0])
             if unwritten := counts["keys"] - len(written):
                 warnings.append(f"no write was recorded for {unwritten:,} of {plural(counts['keys'], 'key')}")
+        elif is_vacuous:
+            verb = "written" if counts["reads"] else "read"
+            warnings.append(f"nothing was {verb}, so no violation was possible")
         if counts["sessions"] == 1:
             warnings.append("the history has only one process, so no anomaly between processes was possible")
         if level == "monotonic-writes" and not (counts["evidence"] or is_violated):
@@ -172,22 +172,16 @@ class PossibleWorlds:
         if level == "consistent-prefix" and not (self._has_multi_read_transaction or is_violated):
             warnings.append("consistent-prefix was not tested, as no operation read two keys")
         ambiguous_reads = len(self.ambiguous) - self.accesses.failed_comparisons
-        for number, noun, text in (
-            (len(self.thin_air), "read", "returned a value that was never written"),
-            (ambiguous_reads, "read", "may have seen any of several writes of the same value"),
-            (
-                self.accesses.failed_comparisons,
-                "compare-and-set",
-                "failed the comparison, which does not reveal the current value",
-            ),
-            (
-                counts["contradictory"],
-                "key",
-                "with a contradictory version order",
-            ),
-        ):
-            if number > 0:
-                warnings.append(f"{plural(number, noun)} {text}")
+        if count := len(self.thin_air):
+            warnings.append(f"{plural(count, 'read')} returned a value that was never written")
+        if ambiguous_reads > 0:
+            reads = plural(ambiguous_reads, "read")
+            warnings.append(f"{reads} may have seen any of several writes of the same value")
+        if count := self.accesses.failed_comparisons:
+            calls = plural(count, "compare-and-set")
+            warnings.append(f"{calls} failed the comparison, which does not reveal the current value")
+        if count := counts["contradictory"]:
+            warnings.append(f"{plural(count, 'key')} with a contradictory version order")
         return tuple(warnings)
 
     def is_vacuous(self, level: str) -> bool:

@@ -59,10 +59,8 @@ class SetHistory:
         changes = extract_changes(history)
         has_result = (history.outcome == OK) & ((history.result != NIL) | history.calls("read"))
         if changes.bit_count // 8 * int(has_result.sum()) * _BIT_SETS_PER_READ > _MAX_BYTES:
-            read_count, change_count = (
-                plural(int(has_result.sum()), "read"),
-                plural(changes.bit_count, "change"),
-            )
+            read_count = plural(int(has_result.sum()), "read")
+            change_count = plural(changes.bit_count, "change")
             raise TooLargeError(f"comparing {read_count} with {change_count} would take too much memory")
         return cls(changes, tuple(extract_reads(changes)))
 
@@ -130,11 +128,10 @@ def _find_incomparable_reads(sets: SetHistory) -> Finding | None:
     pairs = [chain for chain in sets.chains if not isinstance(chain, Chain)]
     if not pairs:
         return None
-    witness, everyday = (
-        sets.formatter.explain_incomparable(*pairs[0]),
-        "additions were seen in different orders",
-    )
-    return Finding((sets.build_anomaly("no common order", everyday, pairs[0][0].row, witness, len(pairs)),))
+    left, right = pairs[0]
+    witness = sets.formatter.explain_incomparable(left, right)
+    everyday = "additions were seen in different orders"
+    return Finding((sets.build_anomaly("no common order", everyday, left.row, witness, len(pairs)),))
 
 
 def _check_prefix(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Finding:
@@ -164,24 +161,21 @@ def _check_staleness(sets: SetHistory, level: BoundedLevel, _budget: Budget) -> 
         return incomparable
     if history.invoke_time is None or history.return_time is None:
         return Finding(doubt="the history has no timestamps")
+    # If events are tied, the history as recorded gives a lower bound, and any order of them an upper bound.
     pairs = positions.find_back_to_back(history)
     lower = upper = _find_worst_inversion(sets, history)
     if pairs is not None and len(pairs.first):
         upper = _find_worst_inversion(sets, next(pairs.enumerate_orderings()))
     bound = NEVER if level.time is None else level.time
-    lags = [
-        0 if inversion is None else inversion.lag if inversion.is_read else NEVER
-        for inversion in (lower, upper)
-    ]
-    measures = {
-        name: None if lag == NEVER else lag for name, lag in zip(("least_t", "enough_t"), lags, strict=True)
-    }
-    if lower is not None and (lags[0] > bound or not lower.is_read):
+    least = lower.needed_bound if lower else 0
+    enough = upper.needed_bound if upper else 0
+    measures = {"least_t": None if least == NEVER else least, "enough_t": None if enough == NEVER else enough}
+    if lower is not None and (least > bound or not lower.is_read):
         everyday = "a read was stale" if lower.is_read else "a read fits no staleness bound"
         witness = sets.formatter.explain_inversion(lower)
         return Finding((sets.build_anomaly("stale read", everyday, lower.row, witness),), measures=measures)
     doubt = None
-    if lags[1] > bound or lags[1] == NEVER:
+    if enough > bound or enough == NEVER:
         doubt = "several processes completed and invoked operations at the same instant, in an unknown order"
     elif bound == 0 and sets.has_reading_changes:
         doubt = "the results of additions were checked as separate reads; check linearizable instead"

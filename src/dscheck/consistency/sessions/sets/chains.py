@@ -1,4 +1,4 @@
-"""Ordering of full reads by inclusion.
+"""Ordering of full reads by inclusion, and the check of consistent prefix that is based on it.
 
 If all replicas apply the additions in the same order, the states that reads return form a chain: of any two,
 one contains the other. Each element enters between two consecutive states.
@@ -39,10 +39,12 @@ def build_chains(changes: SetChanges, reads: Sequence[SetRead]) -> Iterator[Chai
             states = by_key.setdefault(int(changes.history.key[read.row]), {})
             states.setdefault(read.observation.missing, []).append(read)
     for key, states in by_key.items():
+        # A state is identified by the additions that it lacks.
         ordered = sorted(states, key=int.bit_count, reverse=True)
-        incomparable = next((pair for pair in pairwise(ordered) if pair[1] & ~pair[0]), None)
-        if incomparable is not None:
-            yield states[incomparable[0]][0], states[incomparable[1]][0]
+        incomparable = [(earlier, later) for earlier, later in pairwise(ordered) if later & ~earlier]
+        if incomparable:
+            earlier, later = incomparable[0]
+            yield states[earlier][0], states[later][0]
             continue
         elements = tuple(changes.list_permanent_elements(key))
         bits = [changes.elements[key][element][-1] for element in elements]
@@ -57,19 +59,23 @@ _Node = int | tuple[int, int]
 
 
 def find_cycle(changes: SetChanges, chains: Sequence[Chain], *, choose: bool) -> list[int]:
-    """Return the rows of a cycle of ordering constraints; empty if a valid order exists."""
+    """Return the rows of a cycle of ordering constraints; empty if consistent prefix holds.
+
+    It holds if one order of all additions respects the sessions, and has a prefix for each state. If an
+    element was added several times, any of these additions may have made it visible. Without `choose` none is
+    assumed, so a cycle is a proof. With it the first one is assumed, so the absence of a cycle is a proof.
+    """
     order: TopologicalSorter[_Node] = TopologicalSorter()
     for earlier, later in _iter_constraints(changes, chains, choose=choose):
         order.add(later, earlier)
-    states = {chain.key: chain.states for chain in chains}
     try:
         order.prepare()
     except CycleError as error:
+        first_reads = {
+            (chain.key, index): reads[0] for chain in chains for index, reads in enumerate(chain.states)
+        }
         nodes: list[_Node] = error.args[1][:-1]
-        return [
-            int(changes.rows[node]) if isinstance(node, int) else states[node[0]][node[1]][0].row
-            for node in nodes
-        ]
+        return [int(changes.rows[node]) if isinstance(node, int) else first_reads[node].row for node in nodes]
     return []
 
 
@@ -88,8 +94,7 @@ def _iter_constraints(
         count = len(chain.states)
         yield from (((chain.key, index), (chain.key, index + 1)) for index in range(count - 1))
         for element, first_state in zip(chain.elements, chain.first_state.tolist(), strict=True):
-            bits = changes.elements[chain.key][element]
-            addition_bits = bits if len(bits) == 1 else bits[:-1]
+            addition_bits = changes.list_additions(chain.key, element)
             if first_state > 0:
                 yield from (((chain.key, first_state - 1), addition) for addition in addition_bits)
             if first_state < count and (choose or len(addition_bits) == 1):

@@ -79,6 +79,10 @@ class SetChanges:
         """Return the changes that follow a read in its session, including indeterminate ones."""
         return (1 << self.sessions[read.session][1]) - (1 << read.next_change)
 
+    def list_additions(self, key: int, element: int) -> list[int]:
+        """List the bits of an element's additions, without its presence bit."""
+        return [bit for bit in self.elements.get(key, {}).get(element, ()) if bit < len(self.rows)]
+
     def list_permanent_elements(self, key: int) -> list[int]:
         """List the elements that were added to a set, and are neither initial nor ever removed."""
         return [

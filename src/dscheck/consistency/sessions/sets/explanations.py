@@ -62,10 +62,8 @@ class SetFormatter:
         """Explain two reads that each contain an element that the other lacks."""
         absent = find_lowest_bit(left.observation.missing & ~right.observation.missing)
         present = find_lowest_bit(right.observation.missing & ~left.observation.missing)
-        first, second = (
-            self._describe_partial_read(left, present, absent),
-            self._describe_partial_read(right, absent, present),
-        )
+        first = self._describe_partial_read(left, present, absent)
+        second = self._describe_partial_read(right, absent, present)
         sentence = f"{first}, and {second}: no order of the additions explains both"
         rows = {left.row, right.row, self.get_row(absent), self.get_row(present)}
         return Witness(operations=tuple(sorted(rows)), sentence=sentence, minimal=True)

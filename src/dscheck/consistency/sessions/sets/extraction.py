@@ -17,6 +17,7 @@ from itertools import pairwise
 import numpy as np
 
 from dscheck.common.errors import DscheckError
+from dscheck.consistency.groups import running_max_by_group
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.sessions.sets.changes import IntArray, Observation, SetChanges, SetRead, pack_bits
 from dscheck.histories.history import FAIL, OK, History
@@ -39,11 +40,14 @@ def extract_changes(history: History) -> SetChanges:
         history.key[rows].tolist(), history.argument[rows].tolist(), adds[rows].tolist(), strict=True
     )
     for bit, (key, element, is_addition) in enumerate(entries):
-        (elements if is_addition else removals)[key].setdefault(element, []).append(bit)
+        bits_by_set = elements if is_addition else removals
+        bits_by_set[key].setdefault(element, []).append(bit)
     count = len(rows)
-    for bits in (bits for by_element in elements.values() for bits in by_element.values() if len(bits) > 1):
-        bits.append(count)
-        count += 1
+    for by_element in elements.values():
+        for bits in by_element.values():
+            if len(bits) > 1:
+                bits.append(count)  # the presence bit
+                count += 1
     ends = np.searchsorted(session[rows], np.arange(len(processes) + 1)).tolist()
     return SetChanges(
         history=history,
@@ -67,15 +71,15 @@ def extract_reads(changes: SetChanges) -> Iterator[SetRead]:
     has_boolean_result = np.isin(history.result, [true_code, values.code(False)])
     rows = np.flatnonzero((history.outcome == OK) & (reads | has_boolean_result))
     invoked = history.invoked[changes.rows].tolist()
-    for row in rows[
-        _sort_by_completion(session[rows], history.invoked[rows], history.returned[rows])
-    ].tolist():
+    order = _sort_by_completion(session[rows], history.invoked[rows], history.returned[rows])
+    for row in rows[order].tolist():
         session_number, key = int(session[row]), int(history.key[row])
         next_change = bisect_left(invoked, int(history.invoked[row]), *changes.sessions[session_number])
         if reads[row]:
             observation = decode_full_read(key, int(history.result[row]))
         else:
-            is_present = (history.result[row] == true_code) != adds[row]
+            is_true = history.result[row] == true_code
+            is_present = not is_true if adds[row] else is_true  # an add returns whether it was absent
             observation = get_decoder(key).decode_membership(
                 int(history.argument[row]), is_present=bool(is_present)
             )
@@ -85,11 +89,14 @@ def extract_reads(changes: SetChanges) -> Iterator[SetRead]:
 
 
 def _sort_by_completion(session: IntArray, invoked: IntArray, returned: IntArray) -> IntArray:
-    """Return the completion order, adjusted to respect session order where operations overlap."""
-    count, order = len(session), np.lexsort((invoked, session))
-    rank = np.argsort(np.argsort(returned, kind="stable"))
-    latest = np.empty(count, np.int64)
-    latest[order] = np.maximum.accumulate((session * count + rank)[order]) - session[order] * count
+    """Return the completion order, adjusted to respect session order where operations overlap.
+
+    An operation counts as complete only once all earlier ones of its session are.
+    """
+    completion_rank = np.argsort(np.argsort(returned, kind="stable"))
+    session_order = np.lexsort((invoked, session))
+    latest = np.empty(len(session), np.int64)
+    latest[session_order] = running_max_by_group(completion_rank[session_order], session[session_order])
     return np.lexsort((invoked, latest))
 
 
@@ -116,6 +123,7 @@ class ReadDecoder:
         self._initial, self._elements, self._session_of = initial, elements, changes.session_of
         self._removals, self._permanent_initial = removals, initial - removed
         self._codes = np.array(sorted(elements.keys() | initial), np.int64)
+        """The elements that the set can contain. An element index is a position in this array."""
         bits: list[int] = []
         element_indices: list[int] = []
         for index, code in enumerate(self._codes.tolist()):
@@ -123,6 +131,7 @@ class ReadDecoder:
                 bits += elements[code]
                 element_indices += [index] * len(elements[code])
         self._bits, self._element_index = np.array(bits, np.int64), np.array(element_indices, np.int64)
+        """The bits of the additions, and the element index of each."""
         self._marks_presence = np.append(np.diff(self._element_index) != 0, True)[: len(bits)]
         """Whether each bit is the last of its element, which stands for the element's presence."""
         self._is_permanent = ~np.isin(self._codes, [*removed])[self._element_index]
@@ -147,7 +156,7 @@ class ReadDecoder:
         has_element[indices[is_known]] = True
         has_bit = has_element[self._element_index]
         visible = self._bits[has_bit & self._marks_presence]
-        certain = visible[visible < len(self._session_of)]
+        certain = visible[visible < len(self._session_of)]  # without the presence bits
         sessions = self._session_of[certain]
         order = np.lexsort((certain, sessions))
         is_last = np.append(np.diff(sessions[order]) != 0, True)[: len(certain)]
@@ -169,14 +178,10 @@ class ReadDecoder:
         bits, removals = self._elements.get(element, []), self._removals.get(element, [])
         removal_bits = sum(1 << bit for bit in removals)
         if element in self._initial:
-            is_lost = not is_present and element in self._permanent_initial
-            if is_present or is_lost:
-                return Observation(
-                    unseen_removals=removal_bits,
-                    impossibility=f"without {self._format_element(element)}, {_INITIAL_ELEMENT_NOTE}"
-                    if is_lost
-                    else "",
-                )
+            if is_present:
+                return Observation(unseen_removals=removal_bits)
+            if not removals:
+                return Observation(impossibility=self._explain_lost_initial(element))
             return Observation(alternatives=(tuple(removals),))
         if not is_present:
             addition_bits = sum(1 << bit for bit in bits)
@@ -220,11 +225,14 @@ class ReadDecoder:
         if len(unknown):
             element = int(unknown[0])
             return f"with {self._format_element(element)}, {self._explain_unknown_element(element)}"
-        if lost := self._permanent_initial.difference(items.tolist()) if self._permanent_initial else ():
-            return f"without {self._format_element(min(lost))}, {_INITIAL_ELEMENT_NOTE}"
+        if self._permanent_initial and (lost := self._permanent_initial.difference(items.tolist())):
+            return self._explain_lost_initial(min(lost))
         codes, times = np.unique(items, return_counts=True)
         twice = codes[times > 1]
         return f"with {self._format_element(int(twice[0]))} twice" if len(twice) else ""
+
+    def _explain_lost_initial(self, element: int) -> str:
+        return f"without {self._format_element(element)}, which is an initial element"
 
     def _explain_unknown_element(self, element: int) -> str:
         history = self._history
@@ -235,6 +243,3 @@ class ReadDecoder:
 
     def _format_element(self, element: int) -> str:
         return format_value(self._history.values.value(element))
-
-
-_INITIAL_ELEMENT_NOTE = "which is an initial element"

@@ -14,16 +14,23 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from typing import NamedTuple
 
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.sets.chains import Chain
 from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead
 from dscheck.histories.history import NEVER
 
-_Event = tuple[int, int]
-"""A start or end time, and the row of the operation."""
-_NOT_BEGUN = (-(2**63), -1)
-_NOT_ENDED = (NEVER, -1)
+
+class _Event(NamedTuple):
+    """The start or the end of an operation."""
+
+    time: int
+    row: int
+
+
+_NOT_BEGUN = _Event(-(2**63), -1)
+_NOT_ENDED = _Event(NEVER, -1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +45,11 @@ class Inversion:
     is_read: bool
     """Whether the late operation is a read. If not, no bound suffices."""
 
+    @property
+    def needed_bound(self) -> int:
+        """The least bound on staleness that allows it; NEVER if none does."""
+        return self.lag if self.is_read else NEVER
+
 
 @dataclass(slots=True)
 class _Extremes:
@@ -48,10 +60,8 @@ class _Extremes:
     first_end: _Event = _NOT_ENDED
 
     def merge(self, other: _Extremes) -> None:
-        self.last_add_start, self.last_read_start = (
-            max(self.last_add_start, other.last_add_start),
-            max(self.last_read_start, other.last_read_start),
-        )
+        self.last_add_start = max(self.last_add_start, other.last_add_start)
+        self.last_read_start = max(self.last_read_start, other.last_read_start)
         self.first_end = min(self.first_end, other.first_end)
 
 
@@ -66,35 +76,40 @@ class InversionFinder:
 
     def find_worst(self, chain: Chain) -> Inversion | None:
         """Return the inversion in one set that needs the largest bound, if there is any."""
+        # Position 2n has the additions that state n is the first to contain, and 2n + 1 has its reads.
         positions = [_Extremes() for _ in range(2 * len(chain.states) + 1)]
         inversions: list[Inversion] = []
         for element, first_state in zip(chain.elements, chain.first_state.tolist(), strict=True):
             inversions += self._merge_element(chain.key, element, positions[2 * first_state])
         for number, reads in enumerate(chain.states):
             for read in reads:
-                positions[2 * number + 1].merge(self._get_extremes(read.row))
+                start, end = self._get_start(read.row), self._get_end(read.row)
+                positions[2 * number + 1].merge(_Extremes(last_read_start=start, first_end=end))
         before = _Extremes()
         for position in positions:
-            inversions += self._find_inversions(before, position)
+            inversions += self._find_inversions(before, position.first_end)
             before.merge(position)
         return max(inversions, key=lambda inversion: (not inversion.is_read, inversion.lag), default=None)
 
     def _merge_element(self, key: int, element: int, position: _Extremes) -> Iterator[Inversion]:
-        """Merge an element's operations into its position, and yield the inversions among them."""
-        additions = [bit for bit in self.changes.elements[key][element] if bit < len(self.changes.rows)]
-        events = [self._get_extremes(row) for row in self.changes.rows[additions].tolist()]
-        added = _Extremes(
-            last_add_start=min(event.last_read_start for event in events),
-            first_end=min(event.first_end for event in events),
-        )
-        absent, present = _Extremes(), _Extremes()
+        """Merge an element's operations into its position, and yield the inversions among them.
+
+        They must take effect in this order: the tests that did not find the element, its first addition, and
+        the tests that found it.
+        """
+        adds = self.changes.rows[self.changes.list_additions(key, element)].tolist()
+        # The element enters after some addition has started, and before any has ended.
+        add_start = min(map(self._get_start, adds))
+        add_end = min(map(self._get_end, adds))
+        last_absent_start, first_present_end = _NOT_BEGUN, _NOT_ENDED
         for row, is_present in self._membership_reads.get((key, element), ()):
-            (present if is_present else absent).merge(self._get_extremes(row))
-        yield from self._find_inversions(_Extremes(last_read_start=absent.last_read_start), added)
-        yield from self._find_inversions(_Extremes(added.last_add_start, absent.last_read_start), present)
-        position.merge(
-            _Extremes(added.last_add_start, absent.last_read_start, min(added.first_end, present.first_end))
-        )
+            if is_present:
+                first_present_end = min(first_present_end, self._get_end(row))
+            else:
+                last_absent_start = max(last_absent_start, self._get_start(row))
+        yield from self._find_inversions(_Extremes(last_read_start=last_absent_start), add_end)
+        yield from self._find_inversions(_Extremes(add_start, last_absent_start), first_present_end)
+        position.merge(_Extremes(add_start, last_absent_start, min(add_end, first_present_end)))
 
     @cached_property
     def _membership_reads(self) -> dict[tuple[int, int], list[tuple[int, bool]]]:
@@ -107,16 +122,15 @@ class InversionFinder:
                 by_element[element].append((read.row, not read.observation.missing))
         return by_element
 
-    def _get_extremes(self, row: int) -> _Extremes:
-        columns = self.times.columns
-        return _Extremes(
-            last_read_start=(int(columns["started"][row]), row), first_end=(int(columns["ended"][row]), row)
-        )
+    def _get_start(self, row: int) -> _Event:
+        return _Event(int(self.times.columns["started"][row]), row)
 
-    def _find_inversions(self, before: _Extremes, after: _Extremes) -> Iterator[Inversion]:
-        """Yield the operations in `before` that started after one in `after` had ended."""
-        end, completed_row = after.first_end
-        for (start, row), is_read in ((before.last_add_start, False), (before.last_read_start, True)):
-            if start > end:
-                lag = start // self.times.ticks_per_ns - end // self.times.ticks_per_ns
-                yield Inversion(max(lag, 1), row, completed_row, is_read)
+    def _get_end(self, row: int) -> _Event:
+        return _Event(int(self.times.columns["ended"][row]), row)
+
+    def _find_inversions(self, before: _Extremes, end: _Event) -> Iterator[Inversion]:
+        """Yield the operations in `before` that started after the end of one that must follow them."""
+        for start, is_read in ((before.last_add_start, False), (before.last_read_start, True)):
+            if start.time > end.time:
+                lag = start.time // self.times.ticks_per_ns - end.time // self.times.ticks_per_ns
+                yield Inversion(max(lag, 1), start.row, end.row, is_read)

@@ -169,30 +169,31 @@ class RequiredVisibility:
                 required = self._choose_alternatives(index, required)
             has_changed |= required != self.required[index]
             self.required[index] = required
-            union = before | required
-            cumulative[position] = before if union == before else required if union == required else union
+            cumulative[position] = _unite(before, required)
         return has_changed
 
     def _choose_alternatives(self, index: int, required: int) -> int:
         """Extend a read's requirements by the least constraining change of each group of alternatives."""
         read = self.reads[index]
-        forbidden, groups = self._get_forbidden(read), [*read.observation.alternatives]
-        while groups := groups or [
-            *self._removals.iter_implied_changes(required, read.observation.maybe_removed)
-        ]:
+        forbidden = self._get_forbidden(read)
+
+        def choose(groups: Sequence[tuple[int, ...]], required: int) -> int:
             for changes in groups:
-                if not any(required >> change & 1 for change in changes):
-                    dependencies = {change: self._get_dependencies(change) for change in changes}
-                    best = min(
-                        dependencies,
-                        key=lambda change: (
-                            dependencies[change] & forbidden != 0,
-                            (dependencies[change] & ~required).bit_count(),
-                        ),
-                    )
-                    self._chosen.setdefault(index, []).append(best)
-                    required |= dependencies[best]
-            groups = []
+                if any(required >> change & 1 for change in changes):
+                    continue
+                costs = {}
+                for change in changes:
+                    dependencies = self._get_dependencies(change)
+                    is_forbidden = bool(dependencies & forbidden)
+                    costs[change] = is_forbidden, (dependencies & ~required).bit_count()
+                best = min(costs, key=costs.__getitem__)
+                self._chosen.setdefault(index, []).append(best)
+                required |= self._get_dependencies(best)
+            return required
+
+        required = choose(read.observation.alternatives, required)
+        while implied := list(self._removals.iter_implied_changes(required, read.observation.maybe_removed)):
+            required = choose(implied, required)
         return required
 
     @cached_property
@@ -213,16 +214,25 @@ class RequiredVisibility:
         )
 
 
+def _unite(left: int, right: int) -> int:
+    """Return the union of two bit sets. To save memory, it is one of them if that contains the other."""
+    union = left | right
+    if union == left:
+        return left
+    return right if union == right else union
+
+
 class Removals:
-    """The removals of a history."""
+    """The removals of a history, and the search for an order in which each follows the additions it undoes.
+
+    If all removals of an element follow all its additions, its reads are unambiguous. This is assumed where
+    possible, because one valid order is enough to prove a level.
+    """
 
     def __init__(self, changes: SetChanges) -> None:
         self._changes = changes
         self._pairs = [
-            (
-                [bit for bit in changes.elements.get(key, {}).get(element, ()) if bit < len(changes.rows)],
-                bits,
-            )
+            (changes.list_additions(key, element), bits)
             for key, by_element in changes.removals.items()
             for element, bits in by_element.items()
         ]
@@ -291,7 +301,8 @@ class Removals:
             for change in range(begin, end):
                 if last >= 0:
                     yield last, change
-                last = change if is_acknowledged[change] else last
+                if is_acknowledged[change]:
+                    last = change
         if not with_reads:
             return
         previous_read: dict[int, int] = {}
@@ -306,6 +317,5 @@ class Removals:
             if set_read.session in previous_read:
                 yield previous_read[set_read.session], node
             previous_read[set_read.session] = node
-            yield from (
-                (node, change) for change in range(set_read.next_change, min(set_read.next_change + 1, end))
-            )
+            if set_read.next_change < end:
+                yield node, set_read.next_change

@@ -25,76 +25,65 @@ class WitnessBuilder:
 
     def build_witness(self, violation: Violation) -> Witness:
         path = self._find_path(violation)
-        undone = self._list_undone_additions(path[0])
-        sentence = self._summarize(path)
-        last_read = self._describe_read(path, -1, self._choose_preposition(path))
-        summary = sentence or f"{last_read}, although it should have seen that change"
+        missed = path[0]
+        assert isinstance(missed, int)
+        is_removal = self._formatter.is_removal(self._get_row(missed))
+        undone_additions = []
+        if is_removal:
+            key, element = self._changes.element_of[missed]
+            undone_additions = self._changes.list_additions(key, element)
+        operations = tuple(sorted({self._get_row(node) for node in (*path, *undone_additions)}))
+        if sentence := self._summarize(path, is_removal=is_removal):
+            return Witness(operations=operations, sentence=sentence, minimal=not undone_additions)
+        last_read = self._describe_read(violation.read, "with" if is_removal else "without", missed)
         return Witness(
-            operations=tuple(sorted({self._get_row(node) for node in (*path, *undone)})),
-            sentence=summary,
-            edges=() if sentence else tuple(self._build_cycle(path)),
-            minimal=bool(sentence) and not undone,
+            operations=operations,
+            sentence=f"{last_read}, although it should have seen that change",
+            edges=tuple(self._build_cycle(path, last_read)),
         )
 
-    def _list_undone_additions(self, change: int | SetRead) -> list[int]:
-        """List the additions that a change undoes, if it is a removal."""
-        if not self._formatter.is_removal(self._get_row(change)):
-            return []
-        assert isinstance(change, int)
-        key, element = self._changes.element_of[change]
-        return self._changes.elements.get(key, {}).get(element, [])
+    def _summarize(self, path: _Path, *, is_removal: bool) -> str:
+        """Explain a path in one sentence if it violates a single session guarantee; otherwise return "".
 
-    def _choose_preposition(self, path: _Path) -> str:
-        """Return whether the path's last read was "with" or "without" the element of its first change."""
-        return "with" if self._formatter.is_removal(self._get_row(path[0])) else "without"
-
-    def _summarize(self, path: _Path) -> str:
-        """Explain a short path in one sentence; return "" for a long one."""
-        formatter, last, preposition = self._formatter, path[-1], self._choose_preposition(path)
-        assert isinstance(last, SetRead)
-        process, read_text = formatter.format_process(last.row), formatter.format_read(last)
+        Args:
+            is_removal: whether the change that the last read missed is a removal.
+        """
+        formatter = self._formatter
         match path:
-            case [int(missing), SetRead()] if last.observation.visible >> missing & 1:
+            case [int(change), SetRead() as read] if read.observation.visible >> change & 1:  # a future read
+                observed = self._describe_read(read, "with", change)
+                return f"{observed}, but {formatter.format_change(change)} only later"
+            case [int(missed), SetRead() as read]:  # read-your-writes
                 return (
-                    f"{self._describe_read(path, 1, 'with')}, "
-                    f"but {formatter.format_change(missing)} only later"
+                    f"{formatter.format_process(read.row)} {formatter.format_change(missed)} and then "
+                    f"{formatter.format_read(read)} {'with' if is_removal else 'without'} it "
+                    f"{formatter.format_location(read.row)}"
                 )
-            case [int(missing), SetRead()]:
+            case [int(missed), SetRead() as earlier, SetRead() as read] if not is_removal:  # monotonic reads
                 return (
-                    f"{process} {formatter.format_change(missing)} and then {read_text} {preposition} it "
-                    f"{formatter.format_location(last.row)}"
+                    f"{self._describe_read(earlier, 'with', missed)} and then without it "
+                    f"{formatter.format_location(read.row)}"
                 )
-            case [int(missing), int(other), SetRead()]:
-                first = (
-                    f"{formatter.format_process(formatter.get_row(missing))} "
-                    f"{formatter.format_change(missing)} and then {formatter.format_change(other)}"
-                )
-            case [int(), SetRead(), SetRead()] if preposition == "without":
-                return (
-                    f"{self._describe_read(path, 1, 'with')} and then without it "
-                    f"{formatter.format_location(last.row)}"
-                )
-            case [int(), SetRead(), int(other), SetRead()] if preposition == "without":
-                first = f"{self._describe_read(path, 1, 'with')} and then {formatter.format_change(other)}"
+            case [int(missed), int(seen), SetRead() as read]:  # monotonic writes
+                writer = formatter.format_process(formatter.get_row(missed))
+                cause = f"{writer} {formatter.format_change(missed)}"
+            case [int(missed), SetRead() as earlier, int(seen), SetRead() as read] if not is_removal:
+                cause = self._describe_read(earlier, "with", missed)  # writes-follow-reads
             case _:
                 return ""
-        contrast = "but without" if preposition == "without" else "but still with"
-        return (
-            f"{first}; {self._describe_read(path, -1, f'with {formatter.format_element(other)}, {contrast}')}"
-        )
+        contents = f"with {formatter.format_element(seen)}, but {'still with' if is_removal else 'without'}"
+        effect = self._describe_read(read, contents, missed)
+        return f"{cause} and then {formatter.format_change(seen)}; {effect}"
 
-    def _describe_read(self, path: _Path, index: int, preposition: str) -> str:
-        """Describe the read at an index of the path: `process 3 read the set with 2 (line 5)`."""
-        missing, read = path[0], path[index]
-        assert isinstance(missing, int)
-        assert isinstance(read, SetRead)
+    def _describe_read(self, read: SetRead, preposition: str, change: int) -> str:
+        """Describe a read by the element of a change: `process 3 read the set with 2 (line 5)`."""
         formatter = self._formatter
         return (
             f"{formatter.format_process(read.row)} {formatter.format_read(read)} {preposition} "
-            f"{formatter.format_element(missing)} {formatter.format_location(read.row)}"
+            f"{formatter.format_element(change)} {formatter.format_location(read.row)}"
         )
 
-    def _build_cycle(self, path: _Path) -> Iterator[Edge]:
+    def _build_cycle(self, path: _Path, last_read: str) -> Iterator[Edge]:
         """Yield the edges of a path, and the rw edge that closes the cycle."""
         for earlier, later in pairwise(path):
             source, target = self._get_row(earlier), self._get_row(later)
@@ -106,10 +95,7 @@ class WitnessBuilder:
                 f"{self._formatter.describe(source)} before {self._formatter.describe(target)}: {reason}"
             )
             yield Edge(source, target, kind, sentence)
-        end = (
-            f"{self._describe_read(path, -1, self._choose_preposition(path))}, "
-            "so the read precedes that change"
-        )
+        end = f"{last_read}, so the read precedes that change"
         yield Edge(self._get_row(path[-1]), self._get_row(path[0]), "rw", end)
 
     def _get_row(self, node: int | SetRead) -> int:
@@ -136,12 +122,11 @@ class WitnessBuilder:
         own = changes.get_changes_before(read.session, read.next_change) if guarantees.read_your_writes else 0
         if matches := (read.observation.visible | own) & bad_changes:
             return [find_lowest_bit(matches)]
-        for addition in read.observation.last_per_session if guarantees.monotonic_writes else ():
-            if (
-                matches := changes.get_changes_before(int(changes.session_of[addition]), addition)
-                & bad_changes
-            ):
-                return [find_lowest_bit(matches), addition]
+        if guarantees.monotonic_writes:
+            for addition in read.observation.last_per_session:
+                earlier = changes.get_changes_before(int(changes.session_of[addition]), addition)
+                if matches := earlier & bad_changes:
+                    return [find_lowest_bit(matches), addition]
         return []
 
     def _iter_predecessors(self, read: SetRead) -> Iterator[tuple[SetRead, list[int]]]:
@@ -149,9 +134,11 @@ class WitnessBuilder:
         if self._guarantees.monotonic_reads:
             own_reads = self._reads_by_session[read.session]
             yield from ((earlier, []) for earlier in own_reads[: own_reads.index(read)])
-        for addition in read.observation.last_per_session if self._guarantees.writes_follow_reads else ():
-            writer_reads = self._reads_by_session[int(self._changes.session_of[addition])]
-            yield from ((earlier, [addition]) for earlier in writer_reads if earlier.next_change <= addition)
+        if self._guarantees.writes_follow_reads:
+            for addition in read.observation.last_per_session:
+                for earlier in self._reads_by_session[int(self._changes.session_of[addition])]:
+                    if earlier.next_change <= addition:
+                        yield earlier, [addition]
 
     @cached_property
     def _reads_by_session(self) -> dict[int, list[SetRead]]:
