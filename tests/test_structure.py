@@ -48,7 +48,7 @@ LAYERS = [
     ["dscheck.trace_validation"],
     ["dscheck"],
     ["dscheck.models"],
-    ["dscheck.testing"],
+    ["dscheck.testing", "dscheck.sweep"],
     ["dscheck.cli", "dscheck.__main__"],
 ]
 """From the bottom up: a module imports from its own layer and from lower ones."""

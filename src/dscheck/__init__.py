@@ -11,6 +11,7 @@
 #   trace_validation/  checks logs of implementations against models
 #   models/          the catalogue: one protocol per file, with mutants that must be caught
 #   testing/         tests of Python objects under many schedules, and Hypothesis strategies
+#   sweep/           searches over ranges of parameter values
 #   cli/             the command line, one module per command
 #
 # `dscheck._engine` is the Rust engine.  It works on integers only.

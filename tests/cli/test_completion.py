@@ -124,4 +124,6 @@ def test_commands_are_completed_without_importing_them() -> None:
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
     commands, imported = done.stdout.splitlines()
     assert "verify" in commands.split()
-    assert not {"dscheck.cli.verify", "dscheck.checker.notation", "z3", "numpy"} & set(imported.split())
+    assert not {"dscheck.cli.commands.verify", "dscheck.checker.notation", "z3", "numpy"} & set(
+        imported.split()
+    )

@@ -11,7 +11,7 @@ import pytest
 
 from command import dscheck
 from dscheck.cli import main
-from dscheck.cli.signatures import get_signature, may_be_own_output
+from dscheck.cli.output.signatures import get_signature, may_be_own_output
 from dscheck.histories.reading import formats
 from source_tree import ROOT
 

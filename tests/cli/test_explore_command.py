@@ -13,8 +13,8 @@ import pytest
 import ladder_models
 from command import dscheck, popen
 from dscheck.checker.rules.system import System
-from dscheck.cli.options import integer_parser, parse_seconds, parse_size
-from dscheck.cli.record import record
+from dscheck.cli.commands.record import record
+from dscheck.cli.options.common import integer_parser, parse_seconds, parse_size
 
 FILE = Path(ladder_models.__file__)
 HIDDEN = """

@@ -34,7 +34,7 @@ MODELS = ("dscheck.checker.notation", "dscheck.checker.rules", "dscheck.checker.
 @pytest.mark.parametrize(
     ("command", "forbidden"),
     [
-        ("--help", (*HEAVY, *PICTURES, *HISTORIES, *MODELS, "dscheck.cli.explore")),
+        ("--help", (*HEAVY, *PICTURES, *HISTORIES, *MODELS, "dscheck.cli.commands.explore")),
         ("explore two_phase_commit --nodes 2", (*HEAVY, *PICTURES, *HISTORIES, "xml", "tempfile")),
         ("explore two_phase_commit --nodes 2 --engine symbolic", (*HEAVY, *PICTURES, *HISTORIES)),
         ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "rich", "z3", *HISTORIES)),

@@ -7,8 +7,9 @@ from typing import Any
 import pytest
 
 from command import dscheck
-from dscheck.cli import explore, progress
-from dscheck.cli.too_large import FEASIBLE
+from dscheck.cli.commands import explore
+from dscheck.cli.output import progress
+from dscheck.cli.size_advice import FEASIBLE
 
 
 def interrupt(*_: Any, **__: Any) -> None:

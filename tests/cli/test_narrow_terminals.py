@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from command import dscheck
-from dscheck.cli import console
+from dscheck.cli.output import console
 from dscheck.common.text import Line
 
 

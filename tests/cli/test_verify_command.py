@@ -9,7 +9,7 @@ import pytest
 
 from command import dscheck
 from dscheck import verify
-from dscheck.cli import console
+from dscheck.cli.output import console
 
 STALE = """\
 {"type": "invoke", "process": "ann", "f": "write", "key": "cart", "argument": 1, "time": 1000}

@@ -13,8 +13,8 @@ from command import dscheck
 from dscheck import DscheckError, explore, replay
 from dscheck.checker import stored as stored_formats
 from dscheck.checker.search.checkpoint import CheckpointError
-from dscheck.cli.jobs import Here
 from dscheck.cli.loading import load, mutant_of
+from dscheck.sweep.runner import Here
 from house import ROOT
 
 DAMAGE = {

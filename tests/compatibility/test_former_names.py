@@ -24,7 +24,7 @@ from dscheck import (
     verify,
 )
 from dscheck.checker import aliases
-from dscheck.cli.help_sections import option
+from dscheck.cli.options.sections import option
 
 STALE = [("ann", "write", 1), ("ann", "write", 2), ("bob", "read", None, 1)]
 

@@ -13,7 +13,7 @@ from compatibility.snapshot import ungrouped
 from dscheck import explore, prove
 from dscheck.checker.catalogue import model_class
 from dscheck.cli import main
-from dscheck.cli.shared_flags import reserved
+from dscheck.cli.options.name_conflicts import reserved
 
 FIRST = Path(__file__).with_name("releases") / "2658974"
 ORIGINAL = ungrouped((FIRST / "commands.txt").read_text("utf-8").splitlines())

@@ -25,7 +25,6 @@ from dscheck import (
     volatile,
 )
 from dscheck.checker.search.symmetry import NotSymmetric
-from dscheck.cli.jobs import LocalRunner
 from dscheck.models import at_revision
 from dscheck.models.commit.three_phase_commit import Participant, ThreePhaseCommit
 from dscheck.models.consensus.raft import Raft, Server
@@ -34,6 +33,7 @@ from dscheck.models.services.bulkhead import Bulkhead
 from dscheck.models.services.saga import Saga, Trip
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.models.transactions.truetime_commit_wait import TruetimeCommitWait
+from dscheck.sweep.runner import LocalRunner
 
 SMALL_RAFT = {"nodes": 2, "terms": 1, "crashes": 0}
 

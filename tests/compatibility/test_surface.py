@@ -13,7 +13,7 @@ from compatibility import other_surface
 from compatibility.python_surface import incompatibility, problem
 from compatibility.snapshot import ungrouped
 from dscheck.checker import aliases
-from dscheck.cli.explore import explore
+from dscheck.cli.commands.explore import explore
 from dscheck.models.consensus.raft import Raft
 
 RELEASES = sorted(Path(__file__).with_name("releases").iterdir())

@@ -15,7 +15,7 @@ import pytest
 from command import dscheck
 from consistency.damaged_histories import DRAINED, FORMATS, HISTORIES, call, choose_checks, damage, txn
 from dscheck import DscheckError, History, Verdict, read, verify
-from dscheck.cli.outputs import render_json
+from dscheck.cli.output.formats import render_json
 from dscheck.consistency.reports.junit import render_junit
 from dscheck.histories.statistics.measuring import measure
 from dscheck.histories.statistics.page import render_page

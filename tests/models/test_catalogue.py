@@ -11,8 +11,8 @@ import pytest
 
 from dscheck import Count, Model, Verdict, explore, models
 from dscheck.checker.notation.properties import SAFETY
-from dscheck.cli.larger_sizes import advise_larger_sizes
 from dscheck.cli.loading import load
+from dscheck.cli.size_advice import advise_larger_sizes
 from sampling import scale_count
 from trace_validation.counterexamples import assert_counterexample_is_refused
 

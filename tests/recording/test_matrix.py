@@ -10,7 +10,7 @@ from time import sleep
 import pytest
 
 from command import dscheck
-from dscheck.cli import matrix_model
+from dscheck.cli.commands.matrix import compute_model_rows
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.recording.matrix import execution, table
 from dscheck.recording.matrix.cells import Row
@@ -75,7 +75,7 @@ def find_permitted(row: Row) -> set[str]:
 @pytest.mark.slow
 def test_model_permits_the_same_anomalies_as_databases() -> None:
     """Compare equivalent levels, whatever their names."""
-    rows = {row.level: row for row in matrix_model.compute_model_rows()}
+    rows = {row.level: row for row in compute_model_rows()}
     modelled_anomalies = {schedule.name for schedule in rows["serializable"].schedules}
     assert len(modelled_anomalies) == 8
     for system, level, model_level in (

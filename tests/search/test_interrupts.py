@@ -19,7 +19,7 @@ from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.rules.tracked_run import TrackedRun
 from dscheck.checker.search.request import Engine
-from dscheck.cli import models
+from dscheck.cli.commands import models
 from dscheck.cli.group import main
 from dscheck.cli.import_guard import default_sigint
 from dscheck.common.interrupts import preserve_interrupts

@@ -12,7 +12,7 @@ import pytest
 from command import dscheck
 from dscheck import Model, Node, Result, action, always, explore, param, require, var
 from dscheck.checker.search import profile
-from dscheck.cli.progress import format_search_progress
+from dscheck.cli.output.progress import format_search_progress
 
 
 class Worker(Node):

@@ -19,13 +19,12 @@ from typing import Any, Final
 import click
 from click.shell_completion import CompletionItem
 
-from dscheck.cli.console import prepare_streams, show, silence, write_stream
 from dscheck.cli.import_guard import default_sigint
 from dscheck.cli.memory import memory_guard
-from dscheck.cli.shared_flags import qualify_flag
+from dscheck.cli.output.console import prepare_streams, show, silence, write_stream
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
-from dscheck.common.option_names import format_flag, use_formatter
+from dscheck.common.option_names import format_flag, qualify_flag, use_formatter
 from dscheck.common.spelling import resolve_name, similar_names, suggest
 from dscheck.common.text import Line, escape_lines, escape_unprintable
 from dscheck.common.verdict import EXIT_BUG, Verdict
@@ -74,7 +73,7 @@ class LazyGroup(click.Group):
         # OpenBLAS, which numpy loads but dscheck does not use, would start a thread per core.
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
         with default_sigint():
-            command: click.Command = getattr(import_module(f"dscheck.cli.{cmd_name}"), cmd_name)
+            command: click.Command = getattr(import_module(f"dscheck.cli.commands.{cmd_name}"), cmd_name)
         return command
 
     def resolve_command(

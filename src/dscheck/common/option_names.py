@@ -28,6 +28,11 @@ def format_flag(name: str, value: str) -> str:
     return flag if value in ("", "True") else f"{flag} {value}"
 
 
+def qualify_flag(flag: str) -> str:
+    """Return the spelling of a flag that works even if the model has a parameter of the same name."""
+    return f"--dscheck-{flag.removeprefix('--')}"
+
+
 _formatter: ContextVar[OptionFormatter] = ContextVar("option formatter", default=format_keyword)
 
 

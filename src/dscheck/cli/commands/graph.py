@@ -1,0 +1,64 @@
+"""The `graph` command."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any, Final
+
+import click
+
+from dscheck.checker.search.explore import explore as search
+from dscheck.checker.search.pictures.dot import render_dot
+from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.common import integer_parser
+from dscheck.cli.options.models import ModelCommand, get_model, model_arguments, pop_model_params
+from dscheck.cli.options.sections import option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.files import STDOUT, write_text
+from dscheck.cli.output.formats import Output, Outputs
+from dscheck.common.errors import DscheckError
+from dscheck.common.text import Line
+
+_limit: Final = partial(option, "Limits")
+_outputs: Final = Outputs(
+    Output("svg", "Write the graph as SVG.", "dscheck.checker.search.pictures.svg:svg"),
+    Output("dot", "Write the graph in Graphviz format.", "dscheck.checker.search.pictures.dot:render_dot"),
+    Output("graphml", "Write GraphML.", "dscheck.checker.search.pictures.graphml:render_graphml"),
+)
+
+
+@click.command(cls=ModelCommand, no_args_is_help=True)
+@model_arguments("Model")
+@_limit("--depth", type=integer_parser(minimum=0), metavar="N", help="Maximum search depth, in steps.")
+@_limit(
+    "--limit",
+    type=integer_parser(minimum=1),
+    metavar="N",
+    default=500,
+    show_default=True,
+    help="Refuse a graph of more than N states.",
+)
+@_outputs
+@click.pass_context
+def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) -> None:
+    """Render the state graph of a small MODEL: all reachable states and the transitions between them.
+
+    States that violate a property are marked. Without an output file, the graph is printed in Graphviz
+    format.
+    """
+    output_files = _outputs.pop_files(options)
+    model, params = get_model(ctx), pop_model_params(options)
+    with located_errors(model):
+        result = search(model(**params), depth=depth, states=limit + 1, properties=(), deadlock=False)
+        if result.states > limit:
+            raise DscheckError(
+                f"{result.model} has more than {limit:,} states, too many to render: "
+                "choose smaller parameters, --depth N, or a larger --limit"
+            )
+        state_graph = result.to_networkx(limit)
+    if not output_files:
+        write_text(STDOUT, render_dot(state_graph))
+    _outputs.write(state_graph, output_files)
+    transitions = state_graph.number_of_edges()
+    summary = f"{result.model} has {result.states:,} states and {transitions:,} transitions"
+    show([Line("plain", summary)], err=True)

@@ -1,0 +1,123 @@
+"""The `matrix` command."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing
+from itertools import chain, product
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.checker.search.explore import explore
+from dscheck.cli.options.common import allow_vacuous, strict_option
+from dscheck.cli.options.sections import SectionedCommand, option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
+from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.models.transactions.isolation import LEVELS, Isolation
+from dscheck.recording.matrix.cells import Cell, Row, collect_columns, sum_accounts
+from dscheck.recording.matrix.schedules import SCHEDULES, Schedule
+from dscheck.recording.matrix.table import Table, compute_rows
+from dscheck.recording.matrix.terminal import format_heading, format_legend, format_row
+from dscheck.recording.systems import resolve_database
+
+_outputs: Final = Outputs(
+    Output("html", "Write the table as an HTML page.", HTML),
+    Output("json", "Write the table as JSON.", JSON),
+)
+
+
+@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.argument("systems", metavar="SYSTEM...", nargs=-1)
+@option(
+    "Tests",
+    "--models",
+    is_flag=True,
+    help="Also show the anomalies that the catalogue's model of each level permits.",
+)
+@option("Tests", "--isolation", "levels", multiple=True, help="Test only this isolation level; repeatable.")
+@option("Tests", "--times", type=click.IntRange(1, 100), default=3, show_default=True, help="Runs per test.")
+@option("Tests", "--program", metavar="PATH", help="The server's executable, or its folder.")
+@allow_vacuous("Tests")
+@strict_option("Tests")
+@_outputs
+def matrix(
+    systems: tuple[str, ...],
+    models: bool,
+    levels: tuple[str, ...],
+    times: int,
+    program: str | None,
+    allow_vacuous: bool,
+    strict: bool,
+    **options: Any,
+) -> None:
+    """Run the Hermitage tests on real databases, and show which anomalies each isolation level permits.
+
+    SYSTEM is sqlite, duckdb, postgres, mariadb or mysql, which dscheck starts and stops. It can also be the
+    URL of your own database, such as postgresql://me@localhost/test. dscheck uses its own schema there,
+    and removes it afterwards.
+    """
+    if not systems and not models:
+        raise click.UsageError("specify a SYSTEM, or use --models")
+    if program and len(systems) != 1:
+        raise click.UsageError("--program needs exactly one SYSTEM")
+    output_files = _outputs.pop_files(options)
+    use_stderr = _outputs.uses_stdout(output_files)
+    databases = [(kind.identify(url), url) for kind, url in map(resolve_database, systems)]
+    for (database, _), level in product(databases, levels):
+        database(Path(), level)  # rejects an unsupported level before any test runs
+    table = Table()
+    with ExitStack() as servers:  # so that they are cleaned up even if printing fails
+        generators = (
+            compute_rows(
+                kind, times, levels, url, allow_vacuous=allow_vacuous, strict=strict, program=program
+            )
+            for kind, url in databases
+        )
+        system_rows = (servers.enter_context(closing(rows)) for rows in generators)
+        for row in chain(compute_model_rows(levels) if models else (), *system_rows):
+            if not any(earlier.system == row.system for earlier in table.rows):
+                show([Line("plain", ""), Line("heading", row.system), format_heading(row)], err=use_stderr)
+            table.rows.append(row)
+            show([format_row(row)], err=use_stderr)
+    account = sum_accounts(table.rows)
+    show(
+        [Line("plain", ""), *format_legend(collect_columns(table.rows)), Line("plain", ""), *account.lines()],
+        err=use_stderr,
+    )
+    _outputs.write(table, output_files)
+    click.get_current_context().exit(account.verdict(complete=True).exit_code)
+
+
+_MUTANTS: Final = {mutant.__name__: mutant for mutant in Isolation.mutants}
+
+
+def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:
+    """Search each level for each anomaly that the model covers."""
+    schedules = [schedule for schedule in SCHEDULES if schedule.mutant]
+    for level in levels or LEVELS:
+        yield Row(
+            "isolation, a model", level, tuple(_compute_cell(schedule, level) for schedule in schedules)
+        )
+
+
+def _compute_cell(schedule: Schedule, level: str) -> Cell:
+    """Search for the anomaly, with as many transactions as its mutant needs to show it."""
+    mutant = _MUTANTS[schedule.mutant]
+    assert mutant.caught is not None
+    assert mutant.breaks is not None
+    model = Isolation(**{**mutant(**mutant.caught.params).params, "level": level})
+    result = explore(model, properties=[mutant.breaks])
+    steps = len(result.trace.steps) if result.trace else None
+    mark = {Verdict.VIOLATED: f"X{steps}", Verdict.HOLDS: "v"}.get(result.verdict, "?")
+    options = [f"--{name} {value}" for name, value in model.params.items()]
+    command = " ".join(["isolation", *options, f"--property {mutant.breaks}"])
+    doubts = (Doubt(result.sentence()),) if mark == "?" else ()
+    account = Account(exercised=(Exercise("model", 1), Exercise("state", result.states)), untested=doubts)
+    return Cell(
+        schedule, mark, result.sentence(), {"steps": steps, "states": result.states}, command, account
+    )

@@ -1,0 +1,91 @@
+"""The `prove` command."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+import click
+
+from dscheck.checker.search.proof.prove import prove as prove_model
+from dscheck.cli.loading import resolve_properties
+from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.common import integer_parser, strict_option
+from dscheck.cli.options.models import (
+    ModelCommand,
+    get_model,
+    instantiate_model,
+    limit_options,
+    model_arguments,
+    pop_model_params,
+    property_option,
+)
+from dscheck.cli.options.sections import option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
+from dscheck.cli.output.progress import progress_line, progress_option
+from dscheck.common.formatting import format_duration
+
+_check = partial(option, "Proof")
+_outputs = Outputs(
+    Output("json", "Write the full result as JSON.", JSON),
+    Output("html", "Write an HTML page with a diagram.", HTML),
+)
+
+
+@click.command(cls=ModelCommand, no_args_is_help=True)
+@model_arguments("Proof")
+@property_option("Proof", "Prove only this @always property; repeatable.")
+@_check(
+    "--k",
+    type=integer_parser(minimum=1),
+    metavar="N",
+    default=1,
+    show_default=True,
+    help="Depth of k-induction.",
+)
+@_check(
+    "--houdini",
+    is_flag=True,
+    help="Drop lemmas that are not inductive, and try again with the rest (Houdini).",
+)
+@_check(
+    "--search",
+    type=integer_parser(minimum=1),
+    metavar="N",
+    default=20_000,
+    show_default=True,
+    help="Before the inductive step, check the invariants in up to N reachable states.",
+)
+@strict_option("Proof")
+@limit_options
+@_outputs
+@progress_option
+@click.pass_context
+def prove(ctx: click.Context, /, progress: bool | None, **options: Any) -> None:
+    """Prove the invariants of MODEL by induction, for the given parameters, without enumerating its states.
+
+    The @always properties and @lemma methods must be preserved by every step from any state that satisfies
+    them, reachable or not. Otherwise a counterexample to induction is printed: either the model has a bug, or
+    the proof needs another lemma.
+    """
+    model, params = get_model(ctx), pop_model_params(options)
+    options["properties"] = resolve_properties(model, options["properties"])
+    output_files = _outputs.pop_files(options)
+    with located_errors(model), progress_line(progress, _format_proof_progress) as on_progress:
+        proof = prove_model(instantiate_model(ctx, model, params, options), progress=on_progress, **options)
+    show(proof.lines(), err=_outputs.uses_stdout(output_files))
+    _outputs.write(proof, output_files)
+    ctx.exit(proof.exit_code)
+
+
+def _format_proof_progress(counters: Mapping[str, float]) -> str:
+    parts = [
+        f"{counters['footprints']:,.0f} footprints",
+        f"{counters['checked']:,.0f} of {counters['rules']:,.0f} rules",
+        f"{counters['questions']:,.0f} Z3 queries",
+        f"{counters['python_calls']:,.0f} Python calls",
+        format_duration(counters["seconds"]),
+    ]
+    return "  ".join(parts)

@@ -1,0 +1,281 @@
+"""The `record` command."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+import click
+
+from dscheck.cli.options.common import allow_vacuous, parse_seconds, strict_option
+from dscheck.cli.options.sections import SectionedCommand, option, stack
+from dscheck.cli.output.console import show
+from dscheck.cli.output.files import write_text
+from dscheck.cli.output.formats import VERIFICATION_JUNIT, Output, Outputs, render_json
+from dscheck.common.account import Account
+from dscheck.common.importing import errors_located_in
+from dscheck.common.stored import RUN
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.histories.history import NODE_FAILURES
+from dscheck.recording.command_faults import CommandFault
+from dscheck.recording.faults import FAULTS
+from dscheck.recording.lookup import parse_file_path
+from dscheck.recording.run import Run
+from dscheck.recording.systems import resolve_system
+from dscheck.recording.workloads import get_workload_name, load_workload_class
+
+if TYPE_CHECKING:
+    from dscheck.consistency.verification import Verification
+
+_system: Final = partial(option, "System")
+_command: Final = partial(option, "Faults by commands", show_default=True)
+_load: Final = partial(option, "Workload", show_default=True)
+_output: Final = partial(option, "Output")
+_outputs: Final = Outputs(Output("junit", "Write a JUnit XML report; implies --verify.", VERIFICATION_JUNIT))
+
+
+_OPTIONS: Final = (
+    _system(
+        "--isolation",
+        "--reads",
+        "--jobs",
+        "--acks",
+        "level",
+        metavar="LEVEL",
+        default="",
+        help="The guarantee to request from the system, such as an isolation level, a read mode, job "
+        "persistence or an acknowledgement mode. The four flags are synonyms.  "
+        "[default: depends on the system]",
+    ),
+    _system(
+        "--nodes",
+        type=click.IntRange(1),
+        metavar="N",
+        help="Number of nodes.  [default: depends on the system]",
+    ),
+    _system(
+        "--program",
+        metavar="PATH",
+        help="The server's executable, or its folder.  [default: the one on the PATH]",
+    ),
+    _system(
+        "--fault",
+        "faults",
+        metavar="FAULT",
+        multiple=True,
+        type=click.Choice(list(FAULTS)),
+        help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}.",
+    ),
+    _system(
+        "--start-timeout",
+        type=parse_seconds,
+        metavar="T",
+        help="Time limit for a server to start or restart.  [default: 60s]",
+    ),
+    _system(
+        "--recovery-timeout",
+        type=parse_seconds,
+        metavar="T",
+        help="Time limit for the system to work again after a fault.  [default: 30s]",
+    ),
+    _command(
+        "--fault-command",
+        "fault_commands",
+        nargs=3,
+        multiple=True,
+        metavar="NAME INJECT HEAL",
+        help="A fault that your commands inject and heal, also for a URL; repeatable. {node} in a command "
+        "is one random node, or the targets of NAME:leader, NAME:minority, NAME:majority or NAME:all.",
+    ),
+    _command(
+        "--node-names",
+        metavar="A,B,C",
+        help="The names for {node}, in the order of the nodes.  [default: the URL's hosts, or 1,2,3]",
+    ),
+    _command(
+        "--fault-duration",
+        type=parse_seconds,
+        metavar="T",
+        default="5s",
+        help="Time between the inject command and the heal command.",
+    ),
+    _command(
+        "--command-timeout", type=parse_seconds, metavar="T", default="60s", help="Time limit for a command."
+    ),
+    _load(
+        "--workload",
+        "name",
+        metavar="NAME",
+        help="Workload, such as append, bank, queue, lock or ./mine.py. An unknown name prints the "
+        "list.  [default: append, cas, queue or log, depending on the system]",
+    ),
+    _load(
+        "--for", "seconds", type=parse_seconds, metavar="T", default="5s", help="Duration, such as 10s or 5m."
+    ),
+    _load("--clients", type=click.IntRange(1, 1000), default=8, help="Number of concurrent clients."),
+    _load(
+        "--processes",
+        type=click.IntRange(1, 100),
+        default=1,
+        help="Number of OS processes that run the clients. Use more to saturate a fast server.",
+    ),
+    _load(
+        "--rate",
+        type=click.FloatRange(0, min_open=True),
+        metavar="N",
+        help="Total operations per second.  [default: unlimited]",
+    ),
+    _load(
+        "--keys",
+        type=click.IntRange(2, 1000),
+        default=8,
+        help="Number of keys; fewer keys cause more contention.",
+    ),
+    _load(
+        "--skew",
+        type=click.FloatRange(0, 10),
+        default=0.0,
+        metavar="S",
+        help="Zipf exponent of the key distribution; 0 is uniform.",
+    ),
+    _load(
+        "--max-txn-length",
+        "longest",
+        aliases=["--longest"],
+        type=click.IntRange(1, 100),
+        default=4,
+        metavar="N",
+        help="Maximum number of reads and writes per transaction.",
+    ),
+    _load("--seed", type=int, default=0, help="Random seed of the workload."),
+    _output(
+        "--into",
+        type=click.Path(path_type=Path),
+        help="New folder for the run.  [default: SYSTEM-WORKLOAD, numbered if it exists]",
+    ),
+    _output("--verify", is_flag=True, help="Also check the history and write an HTML report."),
+    _output("--verbose", is_flag=True, help="With --verify, show the table of all levels that were checked."),
+    allow_vacuous("Output"),
+    strict_option("Output"),
+)
+
+
+@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.argument("target", metavar="SYSTEM")
+@stack(*_OPTIONS)
+@_outputs
+@click.pass_context
+def record(
+    ctx: click.Context,
+    /,
+    target: str,
+    level: str,
+    nodes: int | None,
+    program: str | None,
+    faults: tuple[str, ...],
+    name: str | None,
+    seconds: float,
+    clients: int,
+    processes: int,
+    rate: float | None,
+    keys: int,
+    skew: float,
+    longest: int,
+    seed: int,
+    into: Path | None,
+    verify: bool,
+    verbose: bool,
+    allow_vacuous: bool,
+    strict: bool,
+    **options: Any,
+) -> None:
+    """Run a workload against a real SYSTEM and record the history of its clients' operations.
+
+    SYSTEM is sqlite, duckdb, postgres, postgres-replica, mariadb, mysql, etcd, zookeeper, redis,
+    redis-sentinel, valkey, memcached, nats, rabbitmq, kafka, or a file such as ./mine.py that defines a
+    system. dscheck starts and stops the servers.
+
+    SYSTEM can also be the URL of your own server, such as postgresql://me@localhost/test, redis://localhost
+    or etcd://a:2379,b:2379. dscheck uses its own schema or keys there, and removes them afterwards.
+    """
+    system, url = resolve_system(target)
+    system = system.identify(url)
+    name = name or system.default_workload
+    run = Run(
+        database=system,
+        workload=load_workload_class(name)(keys, skew=skew, longest=longest),
+        level=level,
+        url=url,
+        seconds=seconds,
+        clients=clients,
+        processes=processes,
+        rate=rate,
+        seed=seed,
+        faults=(*faults, *_pop_command_faults(options)),
+        nodes=nodes or 0,
+        program=program,
+        start_timeout=options.pop("start_timeout"),
+        recovery_timeout=options.pop("recovery_timeout"),
+        allow_vacuous=allow_vacuous,
+    )
+    files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, name))))
+    check = _prepare_check(run, strict=strict) if verify or strict or files else None
+    with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(name)):
+        history = run.record(
+            into or Path(f"{system.name}-{get_workload_name(run.workload)}"),
+            lambda text: show([Line("note", text)], err=True),
+            numbered=into is None,
+        )
+    show([Line("note", f"recorded: {history}")], err=True)
+    ctx.exit(_report_run(history, check, files, verbose=verbose))
+
+
+def _pop_command_faults(options: dict[str, Any]) -> list[CommandFault]:
+    """Remove the options of `--fault-command` from `options`, and return its faults."""
+    commands, names = options.pop("fault_commands"), options.pop("node_names")
+    seconds, timeout = options.pop("fault_duration"), options.pop("command_timeout")
+    if names is not None and not commands:
+        raise click.UsageError("--node-names is only for --fault-command: add one, or remove the names")
+    nodes = () if names is None else tuple(name.strip() for name in names.split(","))
+    return [CommandFault(*words, nodes=nodes, seconds=seconds, timeout=timeout) for words in commands]
+
+
+def _prepare_check(run: Run, *, strict: bool) -> Callable[[Path, str], Verification]:
+    """Return the check of a run's folder at a level. Misspelt level names are rejected now."""
+    from dscheck.cli.run_check import check_run, validate_level_names  # lazily: the checkers load slowly
+
+    validate_level_names(run.database, run.workload.verify_level)
+
+    def check(folder: Path, level: str) -> Verification:
+        result = check_run(folder, run.database, level, run.workload.verify_level)
+        return replace(result, account=result.account + Account(strict=strict))
+
+    return check
+
+
+def _report_run(
+    history: Path,
+    check: Callable[[Path, str], Verification] | None,
+    files: Mapping[str, Path],
+    *,
+    verbose: bool,
+) -> int:
+    """Show the run's account, or check it and write the reports. Return the exit status."""
+    fields = {"level": str, "account": dict, "last_error": str}
+    run_info = RUN.read(history.with_name("run.json"), fields, "record again")
+    errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []
+    if check is None:  # otherwise the account is part of the result
+        show([*Account.from_json(run_info["account"]).lines(), *errors], err=True)
+        return Verdict.VIOLATED.exit_code if run_info.get(NODE_FAILURES) else 0
+    result = check(history.parent, run_info["level"])
+    write_text(history.with_name("verdict.json"), render_json(result))
+    page = history.with_name("page.html")
+    write_text(page, result.to_html())
+    show(result.lines(verbose=verbose), err=_outputs.uses_stdout(files))
+    _outputs.write(result, files)
+    show([*errors, Line("note", f"report: {page}")], err=True)
+    return result.exit_code

@@ -1,0 +1,173 @@
+"""The `replay` command."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.checker.catalogue import load_class
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.revisions import find_needed_revision
+from dscheck.checker.traces.pictures.arrows import iter_in_flight
+from dscheck.checker.traces.regression import generate_test
+from dscheck.checker.traces.replay import (
+    SAVE_AGAIN_HINT,
+    SAVED_SHAPE,
+    Replay,
+    read_saved_revision,
+    replay_saved,
+)
+from dscheck.checker.traces.terminal import format_finding, format_replay, format_step
+from dscheck.checker.traces.trace import Trace
+from dscheck.cli.loading import is_trusted, load
+from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.completion import complete_models
+from dscheck.cli.options.sections import SectionedCommand, option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.files import STDOUT, write_text
+from dscheck.cli.output.formats import DIAGRAMS, Outputs
+from dscheck.common.errors import DscheckError
+from dscheck.common.stored import RESULT
+from dscheck.common.text import Line
+
+_outputs: Final = Outputs(*DIAGRAMS)
+_ORIGIN_SHAPE: Final = {
+    "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
+}
+
+
+@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.argument("file", type=click.Path(path_type=Path))
+@option(
+    "Replay",
+    "--model",
+    metavar="MODEL",
+    shell_complete=complete_models,
+    help="The model to replay against.  [default: the one named in FILE]",
+)
+@option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
+@option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
+@_outputs
+@click.pass_context
+def replay(
+    ctx: click.Context, /, file: Path, model: str | None, step: bool, as_test: bool, **options: Any
+) -> None:
+    """Replay a counterexample saved by `dscheck explore --json FILE` against the current model.
+
+    If the catalogue's model has been corrected since FILE was saved, its revision of that time is used.
+
+    The exit code is 1 if the violation still occurs. Otherwise it is 3 (undecided), because one trace does
+    not prove the model correct.
+    """
+    if step and as_test:
+        raise click.UsageError("--step and --as-test cannot be combined; choose one")
+    saved = RESULT.read(file, {**SAVED_SHAPE, **_ORIGIN_SHAPE}, SAVE_AGAIN_HINT)
+    origin = saved["model"]
+    model_class = _load_class(model, origin["name"]) if model else _load_saved_model(file, origin)
+    output_files = _outputs.pop_files(options, inputs=[file])
+    with located_errors(model_class):
+        instance = model_class(**origin["params"])
+        outcome = replay_saved(saved, instance, file)
+    _outputs.write(outcome, output_files)
+    if as_test:
+        _print_test(saved, outcome, find_needed_revision(type(instance), read_saved_revision(saved)))
+        return
+    if step:
+        step_through(outcome)
+    else:
+        show(format_replay(outcome), err=_outputs.uses_stdout(output_files))
+    ctx.exit(outcome.verdict.exit_code)
+
+
+def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) -> None:
+    """Print a regression test. Raises DscheckError if the violation no longer occurs."""
+    if outcome.finding is None:
+        raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
+    sentence = str(saved.get("sentence"))
+    write_text(STDOUT, generate_test(saved["model"], sentence, outcome.finding, outcome.trace, revision))
+
+
+def _load_saved_model(saved: Path, origin: dict[str, Any]) -> type[Model]:
+    """Load the class that the saved result names, if it is in the catalogue or in a trusted file."""
+    package, _, module = origin["module"].rpartition(".")
+    if package.startswith("dscheck.models."):
+        return load(f"{module}:{origin['name']}")
+    if origin["file"] is None:
+        raise DscheckError(f"{origin['name']} was not defined in a file; specify its location with --model")
+    file = Path(origin["file"])
+    if not is_trusted(file):
+        raise click.UsageError(
+            f"{saved} would run {file}, which is not in this folder. "
+            f"If you trust that code, add --model {file}:{origin['name']}"
+        )
+    return load_class(file, origin["name"])
+
+
+def _load_class(reference: str, name: str) -> type[Model]:
+    has_class_name = ":" in reference and not reference.endswith(".py")
+    return load(reference if has_class_name else f"{reference}:{name}")
+
+
+_KEYS: Final = {
+    **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
+    **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),
+}
+"""The number of steps by which each key moves."""
+_HELP: Final = "Enter: next step   b: back   s: show state   q: quit"
+
+
+def step_through(outcome: Replay) -> None:
+    """Show one step per key press, or per input line if standard input is not a terminal."""
+    trace = outcome.trace
+    show([Line("note", _HELP)])
+    position = 0
+    while (key := _read_key()) not in ("q", None):
+        if key == "s":
+            show(_format_state(trace, position))
+        elif direction := _KEYS.get(key):
+            previous, position = position, min(max(position + direction, 0), len(trace.steps))
+            show(
+                _format_position(trace, position)
+                if position != previous or direction < 0
+                else _format_end(outcome)
+            )
+        else:
+            show([Line("note", _HELP)])
+
+
+def _read_key() -> str | None:
+    """Return the next key or line, or None at the end of the input."""
+    if sys.stdin.isatty():
+        return click.getchar()
+    line = sys.stdin.readline()
+    return line.strip() if line else None
+
+
+def _format_position(trace: Trace, position: int) -> Iterator[Line]:
+    if position == 0:
+        yield Line("step", "  0  initial state")
+        return
+    step = trace.steps[position - 1]
+    yield Line("step", f"{position:3}  {step.label}")
+    yield from format_step(step)
+
+
+def _format_end(outcome: Replay) -> Iterator[Line]:
+    """Yield the violation after the last step, or the reason why the trace cannot continue."""
+    yield Line("bad" if outcome.finding is not None else "warning", outcome.sentence())
+    if outcome.obstacle is not None:
+        yield Line("note", f"  step {len(outcome.trace.steps) + 1}: {outcome.obstacle}")
+    if outcome.finding is not None:
+        yield from format_finding(outcome.finding)
+
+
+def _format_state(trace: Trace, position: int) -> Iterator[Line]:
+    """Yield the variables and the messages in flight after `position` steps."""
+    state = list(trace.states())[position]
+    width = max(map(len, state), default=0)
+    yield from (Line("plain", f"       {name:<{width}}  {value}") for name, value in state.items())
+    yield from (Line("sent", f"       {message}") for message in list(iter_in_flight(trace))[position])

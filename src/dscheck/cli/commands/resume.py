@@ -1,0 +1,51 @@
+"""The `resume` command."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import click
+
+from dscheck.cli.commands.explore import explore
+from dscheck.cli.options.checkpoints import read_command
+from dscheck.cli.options.common import OppositeFlagsError
+from dscheck.common.option_names import qualify_flag
+
+
+@click.command(no_args_is_help=True, context_settings={"ignore_unknown_options": True})
+@click.argument("folder", metavar="DIR", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.argument("options", metavar="[EXPLORE_OPTIONS]...", nargs=-1, type=click.UNPROCESSED)
+@click.pass_context
+def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> None:
+    """Resume a search that was started with `dscheck explore MODEL --checkpoint DIR`.
+
+    EXPLORE_OPTIONS, such as --time 8h or --memory 20G, override the original options.
+    """
+    command = read_command(folder)
+    if command is None and (folder / "search.json").exists():
+        raise click.UsageError(
+            f"the search in {folder} was started from Python; repeat that call to resume it"
+        )
+    if command is None:
+        fix = f"start one with dscheck explore MODEL --checkpoint {folder}"
+        raise click.UsageError(f"{folder} contains no search; {fix}")
+    (working_directory, arguments), checkpoint = command, str(folder.resolve())
+    if not working_directory.is_dir():
+        fix = f"change to the model's folder and run dscheck explore MODEL --checkpoint {checkpoint}"
+        raise click.UsageError(f"{working_directory}, where the search was started, no longer exists; {fix}")
+    os.chdir(working_directory)
+    added = [qualify_flag("--checkpoint"), checkpoint, *options]
+    try:
+        explore_context = explore.make_context("explore", [*arguments, *added], ctx.parent)
+    except OppositeFlagsError:
+        explore_context = explore.make_context("explore", [*_drop_strictness(arguments), *added], ctx.parent)
+    with explore_context:
+        explore.invoke(explore_context)
+
+
+def _drop_strictness(arguments: list[str]) -> list[str]:
+    """Remove the stored one of two opposite flags.  A plain `--strict` comes last: it may be the model's."""
+    flags = (qualify_flag("--strict"), qualify_flag("--allow-vacuous"), "--allow-vacuous", "--strict")
+    stored = next((flag for flag in flags if flag in arguments), None)
+    return [argument for argument in arguments if argument != stored]

@@ -1,0 +1,40 @@
+"""The `stats` command."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.cli.memory import default_memory_limit
+from dscheck.cli.options.histories import format_account, read_history, reading_options
+from dscheck.cli.options.sections import SectionedCommand
+from dscheck.cli.output.console import show
+from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.histories.statistics.measuring import measure
+from dscheck.histories.statistics.terminal import format_statistics
+
+_outputs: Final = Outputs(
+    Output("html", "Write an HTML page with charts.", "dscheck.histories.statistics.page:render_page"),
+    Output("json", "Write all statistics as JSON.", JSON),
+)
+
+
+@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.argument(
+    "source", nargs=-1, required=True, type=click.Path(exists=True, allow_dash=True, path_type=Path)
+)
+@reading_options
+@_outputs
+def stats(source: tuple[Path, ...], **options: Any) -> None:
+    """Show statistics of a history: operations by outcome, latency, throughput, concurrency and keys.
+
+    SOURCE is a file, several files or a folder.
+    """
+    output_files = _outputs.pop_files(options, inputs=source)
+    with default_memory_limit():
+        history = read_history(source, **options)
+        statistics = measure(history)
+    show([*format_statistics(statistics), *format_account(history)], err=_outputs.uses_stdout(output_files))
+    _outputs.write(statistics, output_files)

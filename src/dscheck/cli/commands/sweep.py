@@ -1,0 +1,151 @@
+"""The `sweep` command."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from itertools import product
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.checker.notation.model import Model
+from dscheck.cli.loading import is_reference, load
+from dscheck.cli.options.common import (
+    PREFIX,
+    allow_vacuous,
+    cluster_option,
+    integer_parser,
+    model_options,
+    strict_option,
+)
+from dscheck.cli.options.completion import complete_models
+from dscheck.cli.options.models import limit_options
+from dscheck.cli.options.name_conflicts import merge_options
+from dscheck.cli.options.sections import Option, SectionedCommand, option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.common.text import Line
+from dscheck.sweep.table import SweepCell, SweepTable, run_searches
+
+_MODELS: Final = "dscheck.models"
+"""The key in `Context.meta` of the model classes, by their names as typed."""
+_MAX_RANGE_LENGTH: Final = 10_000
+_limit: Final = partial(option, "Limits")
+_outputs: Final = Outputs(Output("json", "Write the table as JSON.", JSON))
+
+
+class SweepCommand(SectionedCommand):
+    """A command with the parameters of all models that its arguments name; each takes several values."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        references = list(filter(is_reference, args)) or [arg for arg in args if arg[:1].isalpha()][:1]
+        ctx.meta[_MODELS] = {} if ctx.resilient_parsing else {name: load(name) for name in references}
+        return super().parse_args(ctx, args)
+
+    def get_params(self, ctx: click.Context) -> list[click.Parameter]:
+        classes: Mapping[str, type[Model]] = ctx.meta.get(_MODELS, {})
+        added = {
+            option.name: _accept_value_list(option)
+            for model in classes.values()
+            for option in model_options(model)
+        }
+        return merge_options(self, super().get_params(ctx), list(added.values()))
+
+
+def _accept_value_list(model_option: Option) -> Option:
+    """Make a parameter's option take a list of values. If it is omitted, each model uses its own default."""
+    model_option.default, model_option.show_default = None, False
+    if not model_option.is_flag:
+        model_option.type = click.types.FuncParamType(_make_list_parser(model_option.type))
+        model_option.metavar = f"{model_option.metavar},.."
+    return model_option
+
+
+def _make_list_parser(value_type: click.ParamType[Any]) -> Callable[[str], list[Any]]:
+    """Return a parser of lists such as `3,5` and ranges such as `1..4`."""
+
+    def convert(text: str) -> list[Any]:
+        values: list[Any] = []
+        for part in text.split(","):
+            span = re.fullmatch(r"(\d+)\.\.(\d+)", part.strip())
+            if span and int(span[2]) - int(span[1]) > _MAX_RANGE_LENGTH:
+                raise click.BadParameter(f"{part} has more than {_MAX_RANGE_LENGTH:,} values")
+            items = map(str, range(int(span[1]), int(span[2]) + 1)) if span else [part.strip()]
+            values += [value_type.convert(value, None, None) for value in items]
+        if not values:
+            raise click.BadParameter(f"{text!r} has no values; use a list or range such as 3,5 or 1..4")
+        return list(dict.fromkeys(values))
+
+    return convert
+
+
+@click.command(cls=SweepCommand, no_args_is_help=True)
+@click.argument("names", metavar="MODEL...", nargs=-1, required=True, shell_complete=complete_models)
+@option("Checks", "--mutants", is_flag=True, help="Also check every mutant of each model.")
+@allow_vacuous("Checks")
+@strict_option("Checks")
+@_limit("--depth", type=integer_parser(minimum=0), metavar="N", help="Maximum search depth, in steps.")
+@limit_options
+@_limit(
+    "--jobs",
+    type=integer_parser(minimum=1, maximum=1024),
+    metavar="N",
+    help="Number of parallel searches.  [default: one per core]",
+)
+@cluster_option("Limits")
+@option(
+    "Output",
+    "--into",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIR",
+    help="Cache results in DIR, and skip a search if its source files are unchanged.",
+)
+@_outputs
+@click.pass_context
+def sweep(ctx: click.Context, /, names: tuple[str, ...], mutants: bool, **options: Any) -> None:
+    """Check each MODEL with all combinations of the given parameter values, such as --nodes 3,5 --terms 1..3.
+
+    The verdicts are printed as a table. Each model must hold in every combination, and each mutant must be
+    caught in at least one.
+    """
+    output_files = _outputs.pop_files(options)
+    classes: Mapping[str, type[Model]] = ctx.meta[_MODELS]
+    for name in names:
+        if name not in classes:
+            load(name)  # raises the error for this name
+    param_keys = [name for name in options if name.startswith(PREFIX)]
+    params = {name.removeprefix(PREFIX): options.pop(name) for name in param_keys}
+    value_lists = {name: _as_list(values) for name, values in params.items() if values is not None}
+    table = SweepTable(
+        [cell for name in names for cell in _build_cells(name, classes[name], value_lists, mutants)]
+    )
+    use_stderr = _outputs.uses_stdout(output_files)
+    try:
+        for row in run_searches(table, **options):
+            show([row], err=use_stderr)
+    except KeyboardInterrupt:
+        advice = (
+            "repeat the command to resume" if options["into"] else "use `--into DIR` to make it resumable"
+        )
+        show([Line("note", f"searches done: {len(table.results)} of {len(table.cells)}; {advice}")], err=True)
+        raise
+    show(table.format_footer(), err=use_stderr)
+    _outputs.write(table, output_files)
+    ctx.exit(table.exit_code)
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
+
+
+def _build_cells(
+    reference: str, model: type[Model], value_lists: Mapping[str, list[Any]], with_mutants: bool
+) -> Iterator[SweepCell]:
+    """Yield a cell for each variant and each combination of values of the parameters that the model has."""
+    applicable = {name: values for name, values in value_lists.items() if name in model.parameters()}
+    variants = [model, *(model.mutants if with_mutants else ())]
+    for variant, values in product(variants, product(*applicable.values())):
+        yield SweepCell(reference, model, variant, dict(zip(applicable, values, strict=True)))

@@ -1,0 +1,221 @@
+"""The `verify` command."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from pathlib import Path
+from typing import Any, Final
+
+import click
+from click.shell_completion import CompletionItem
+
+from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.common import allow_vacuous, cluster_option, parse_seconds, parse_size, strict_option
+from dscheck.cli.options.histories import options_as_flags, reading_options, show_warnings
+from dscheck.cli.options.sections import SectionedCommand, option, stack
+from dscheck.cli.output.console import show
+from dscheck.cli.output.formats import HTML, JSON, VERIFICATION_JUNIT, Output, Outputs
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.resources import default_memory_to_check
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.databases import DATABASES, list_names
+from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
+from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
+from dscheck.consistency.levels import NAMES, resolve
+from dscheck.consistency.out_of_core.plan import LEVEL
+from dscheck.consistency.request import Request
+from dscheck.consistency.verification import Verification
+from dscheck.consistency.verify import run
+from dscheck.histories.formats.encoding import from_json, parse_fraction
+from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
+
+_check: Final = partial(option, "Checks")
+_limit: Final = partial(option, "Limits")
+_MEMORY_HELP: Final = "Memory limit, such as 500M or 2G.  [default: 80% of available memory]"
+_outputs: Final = Outputs(
+    Output("html", "Write an HTML report with diagrams.", HTML),
+    Output("json", "Write the full result as JSON.", JSON),
+    Output("junit", "Write a JUnit XML report.", VERIFICATION_JUNIT),
+)
+
+
+def _list_levels(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
+    if not is_requested:
+        return
+    for family, names in NAMES.items():
+        show([Line("heading", family.value), *(Line("plain", f"  {name}") for name in names)])
+    for prefix, database in DATABASES.items():
+        show([Line("heading", f"{database.name} (its manual: {database.page})")])
+        for name, level in database.levels.items():
+            remark = f"  {database.remarks[name]}" if name in database.remarks else ""
+            show([Line("plain", f"  {f'{prefix}:{name}':<27} {level:<24}{remark}".rstrip())])
+    ctx.exit()
+
+
+def _complete_levels(_: click.Context, __: click.Parameter, prefix: str) -> list[CompletionItem[str]]:
+    names = (*chain.from_iterable(NAMES.values()), *list_names())
+    return [CompletionItem(name) for name in names if name.startswith(prefix)]
+
+
+def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> Any:
+    if text in (None, UNKNOWN_INITIAL):
+        return text
+    try:
+        value = from_json(json.loads(str(text), parse_float=parse_fraction))
+    except (ValueError, RecursionError) as error:
+        examples = """0, '"gold"' or '[1, 2]'"""
+        raise click.BadParameter(f"{text!r} is neither unknown nor JSON, such as {examples}") from error
+    if value in (None, UNKNOWN_INITIAL):
+        raise click.BadParameter(
+            f"for the value {text}, use --model with it, as in register:initial={value!r}"
+        )
+    return value
+
+
+_CHECK_OPTIONS = (
+    _check(
+        "--model",
+        metavar="NAME",
+        help="Data type, such as cas-register, queue or ./mine.py:Spec.  [default: detected]",
+    ),
+    _check(
+        "--consistency",
+        metavar="LEVEL",
+        multiple=True,
+        shell_complete=_complete_levels,
+        help="Check only this level, such as linearizable or postgres:repeatable-read; repeatable.  "
+        "[default: all applicable levels]",
+    ),
+    _check(
+        "--initial",
+        metavar="VALUE",
+        callback=_parse_initial,
+        help="Initial value of every key, as JSON; or unknown, for a log that begins in mid-run.",
+    ),
+    _check(
+        "--levels",
+        is_flag=True,
+        is_eager=True,
+        expose_value=False,
+        callback=_list_levels,
+        help="List the consistency levels, and what each database calls them.",
+    ),
+)
+
+
+@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.argument("paths", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
+@stack(*_CHECK_OPTIONS)
+@allow_vacuous("Checks")
+@strict_option("Checks")
+@reading_options
+@_limit(
+    "--time",
+    type=parse_seconds,
+    metavar="T",
+    help="Time limit, such as 90s, 5m or 2h. Reaching it makes the verdict undecided.",
+)
+@_limit("--memory", type=parse_size, metavar="B", help=_MEMORY_HELP)
+@_limit(
+    "--disk",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIR",
+    help="Check linearizability of a history that does not fit in memory, using DIR for temporary files.",
+)
+@cluster_option("Limits")
+@option("Output", "--verbose", is_flag=True, help="Show the table of all levels that were checked.")
+@_outputs
+@click.pass_context
+def verify(
+    ctx: click.Context,
+    /,
+    paths: tuple[Path, ...],
+    model: str | None,
+    consistency: tuple[str, ...],
+    time: float | None,
+    memory: int | None,
+    disk: Path | None,
+    cluster: str | None,
+    verbose: bool,
+    **options: Any,
+) -> None:
+    """Check the history in FILE (or in several files of one run) against consistency levels.
+
+    The format and the data type are detected. The report lists the satisfied and the violated levels, and
+    shows the operations that witness each violation.
+    """
+    code = [Path(f"{model.partition('.py')[0]}.py")] if model and ".py" in model else []
+    output_files = _outputs.pop_files(options, inputs=[*paths, *code])
+    _check_names(model, consistency)
+    request = Request(
+        model=model,
+        consistency=consistency,
+        initial=options.pop("initial"),
+        time=time,
+        memory=memory,
+        disk=disk,
+        cluster=cluster,
+        allow_vacuous=options.pop("allow_vacuous"),
+        strict=options.pop("strict"),
+        reader_options={name: value for name, value in options.items() if value is not None},
+    )
+    if not request.is_partitioned:  # the command enforces the default even for a small file
+        request = replace(request, memory=memory or default_memory_to_check())
+    budget = Budget(Limits(seconds=time))
+    with located_errors(), options_as_flags("--format"):
+        result = run(paths, request, on_read=show_warnings)
+    try:
+        with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
+            show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
+            _outputs.write(result, output_files)
+    except LimitReached as reached:
+        click.echo(f"{reached} before the report was complete", err=True)
+    if not request.is_partitioned and _may_succeed_out_of_core(result):
+        click.echo("use --disk DIR to check linearizability in partitions that fit in memory", err=True)
+    ctx.exit(result.exit_code)
+
+
+def _may_succeed_out_of_core(result: Verification) -> bool:
+    """Return whether the check ran out of memory and could be done out of core instead."""
+    reasons = [
+        result.abort_reason,
+        *(level.covered for level in result.filter_by_verdict(Verdict.UNDECIDED)),
+    ]
+    is_local = set(result.requested_levels) <= {LEVEL} and result.history.micro is None
+    return (
+        is_local
+        and result.verdict is Verdict.UNDECIDED
+        and any("memory limit was" in reason for reason in reasons)
+    )
+
+
+def _check_names(model: str | None, levels: Sequence[str]) -> None:
+    for name in levels:
+        _check_level(name)
+    if model is not None:
+        _check_model(model)
+
+
+def _check_level(name: str) -> None:
+    """Reject an unknown level before the history is read."""
+    try:
+        resolve(name)
+    except DscheckError as error:
+        raise click.BadParameter(str(error), param_hint="--consistency") from error
+
+
+def _check_model(name: str) -> None:
+    """Reject an unknown data type before the history is read."""
+    normalised = name.partition(":")[0].strip().lower().replace("_", "-")
+    if ".py" in name or normalised in {*SPECIFICATIONS, *ALIASES, *TRANSACTIONS}:
+        return
+    try:
+        by_name(name)
+    except DscheckError as error:
+        raise click.BadParameter(str(error), param_hint="--model") from error

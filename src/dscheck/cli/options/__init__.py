@@ -1,0 +1,1 @@
+"""The options that several commands share: their parsing, help and shell completion."""

@@ -1,0 +1,104 @@
+"""Options for long searches, and the command line that a checkpoint stores for `dscheck resume`."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from itertools import count, pairwise
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.checker.search.checkpoint import OutdatedCheckpointError, read_checkpoint_file, wrap_write_errors
+from dscheck.cli.options.common import cluster_option, parse_seconds
+from dscheck.cli.options.models import ARGUMENTS, get_model
+from dscheck.cli.options.sections import option
+from dscheck.common.errors import DscheckError
+from dscheck.common.files import atomic_write
+from dscheck.common.option_names import qualify_flag
+from dscheck.common.stored import COMMAND
+
+_option: Final = partial(option, "Long searches")
+_COMMAND_FILE: Final = "command.json"
+
+
+def long_search_options(function: Any) -> Any:
+    """Add the options for checkpoints, disk storage and clusters to a command."""
+    folder = click.Path(file_okay=False, path_type=Path)
+    checkpoint = _option(
+        "--checkpoint", type=folder, metavar="DIR", help="Save the search in DIR, for `dscheck resume DIR`."
+    )
+    interval = _option(
+        "--checkpoint-interval",
+        "--every",
+        type=parse_seconds,
+        metavar="T",
+        default="10m",
+        show_default=True,
+        help="Time between checkpoints.",
+    )
+    disk = _option("--disk", type=folder, metavar="DIR", help="Spill states to DIR when memory runs out.")
+    return checkpoint(interval(disk(cluster_option("Long searches")(function))))
+
+
+@contextmanager
+def store_command(folder: Path | None, arguments: Sequence[str]) -> Iterator[None]:
+    """Store the command line in the checkpoint folder, unless one is stored there already.
+
+    The file is removed again if the search refuses the folder or fails before it writes anything.
+    """
+    if folder is None or (file := folder / _COMMAND_FILE).exists():
+        if folder is not None and not (folder / "search.json").exists():
+            read_command(folder)  # raises if it is an unrelated file, on which `resume` would fail
+        yield
+        return
+    command = {"schema": COMMAND.schema, "folder": str(Path.cwd()), "arguments": list(arguments)}
+    with wrap_write_errors(folder):
+        folder.mkdir(parents=True, exist_ok=True)
+        was_used = any(folder.iterdir())
+        with atomic_write(file) as temporary:
+            temporary.write_text(json.dumps(command, indent=2), "utf-8")
+    try:
+        yield
+    except DscheckError:
+        # the folder was refused, or the search never started
+        if was_used or list(folder.iterdir()) == [file]:
+            file.unlink()
+        raise
+
+
+@contextmanager
+def offer_new_search(ctx: click.Context, folder: Path | None) -> Iterator[None]:
+    """Extend the error of an outdated checkpoint by the command that starts again in an unused folder."""
+    try:
+        yield
+    except OutdatedCheckpointError as error:
+        assert folder is not None
+        used = folder.resolve()
+        unused = next(path for n in count(2) if not (path := used.with_name(f"{used.name}-{n}")).exists())
+        words = ["dscheck", "explore", *_replace_checkpoint(ctx, unused)]
+        is_resumed = ctx.parent is not None and ctx.parent.invoked_subcommand == "resume"
+        prefix = f"cd {shlex.quote(str(Path.cwd()))} && " if is_resumed else ""
+        raise OutdatedCheckpointError(f"{error}: {prefix}{shlex.join(words)}") from None
+
+
+def _replace_checkpoint(ctx: click.Context, folder: Path) -> list[str]:
+    """Return the command's arguments with `folder` as the only checkpoint."""
+    qualified = qualify_flag("--checkpoint")
+    flags = [qualified] if "checkpoint" in get_model(ctx).parameters() else ["--checkpoint", qualified]
+    kept = (
+        word
+        for previous, word in pairwise(["", *ctx.meta[ARGUMENTS]])
+        if previous not in flags and word.partition("=")[0] not in flags
+    )
+    return [*kept, flags[0], str(folder)]
+
+
+def read_command(folder: Path) -> tuple[Path, list[str]] | None:
+    """Return the working directory and the arguments of the stored command, or None if there is none."""
+    command = read_checkpoint_file(folder / _COMMAND_FILE, COMMAND, {"folder": str, "arguments": [str]})
+    return None if command is None else (Path(command["folder"]), command["arguments"])

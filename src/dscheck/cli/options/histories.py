@@ -1,0 +1,199 @@
+"""Options, reading and error messages shared by the commands that read a history."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import wraps
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.cli.memory import default_memory_limit
+from dscheck.cli.options.common import text_options
+from dscheck.cli.options.sections import option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.files import check_output_path, is_stdout, write_text
+from dscheck.common import option_names
+from dscheck.common.formatting import plural
+from dscheck.common.mappings import load_mapping
+from dscheck.common.text import Line
+from dscheck.histories.accounting import list_other_warnings
+from dscheck.histories.errors import WrongOption
+from dscheck.histories.history import History
+from dscheck.histories.reading import build_read_options, formats, open_files, read
+from dscheck.histories.sources.size_limits import size_limits
+from dscheck.histories.vocabulary import DECIMALS
+
+_SECTION: Final = "Input"
+
+
+def reading_options(command: Callable[..., Any], *, format_flag: str = "--format") -> Callable[..., Any]:
+    """Add the options of `read_history` to a command, and `--draft-mapping`, which replaces its work."""
+    command = with_draft_option(command, _SECTION)
+    for add in (
+        text_options(_SECTION),
+        option(
+            _SECTION,
+            "--order",
+            type=click.Choice(["line", "time"]),
+            help="Whether to trust line order or timestamps where they disagree.",
+        ),
+        option(
+            _SECTION,
+            "--decimal",
+            type=click.Choice(DECIMALS),
+            help="Decimal separator of the numbers in a table.  [default: detected]",
+        ),
+        option(
+            _SECTION,
+            "--outcomes",
+            metavar="STATUS=MEANING,...",
+            help="What each status in a table means, such as 404=absent,503=unknown. MEANING is ok, "
+            "fail (no effect), unknown (may have taken effect) or absent (nothing was found).",
+        ),
+        option(
+            _SECTION,
+            "--functions",
+            metavar="OLD=NEW,...",
+            help="Rename the functions of operations (Jepsen's :f), such as publish=enqueue,0=get.",
+        ),
+        option(
+            _SECTION,
+            "--ignore",
+            metavar="COLUMN,...",
+            multiple=True,
+            callback=lambda _context, _option, texts: ",".join(texts) or None,
+            help="Columns or fields that do not affect the verdict, such as level,host.",
+        ),
+        option(
+            _SECTION,
+            "--columns",
+            metavar="ROLE=COLUMN,...",
+            callback=_parse_columns,
+            help="Which column of a table (CSV, JSON, ...) has which role, such as "
+            "process=client,function=op. Write ROLE= if no column has the role.",
+        ),
+        option(
+            _SECTION,
+            "--table",
+            metavar="NAME",
+            help="The table to read from SQLite or DuckDB, or the sheet of an xlsx file.",
+        ),
+        option(
+            _SECTION,
+            "--mapping",
+            metavar="FILE",
+            callback=_load_mapping,
+            help="Python file with a function that translates the records of any log to operations.",
+        ),
+        option(
+            _SECTION,
+            "format",
+            format_flag,
+            metavar="NAME",
+            type=click.Choice(sorted(format.name for format in formats())),
+            help="Format of the history.  [default: detected]",
+        ),
+    ):
+        command = add(command)
+    return command
+
+
+def read_history(
+    paths: Sequence[Path], *, format: str | None, format_flag: str = "--format", **options: Any
+) -> History:
+    """Read a history from one or more files, and print the reader's warnings."""
+    reader_options = {name: value for name, value in options.items() if value is not None}
+    with options_as_flags(format_flag):
+        history = read(paths[0] if len(paths) == 1 else list(paths), format=format, **reader_options)
+    show_warnings(history)
+    return history
+
+
+def show_warnings(history: History) -> None:
+    """Print the reader's warnings, except those that the report lists under `left out`."""
+    show(Line("warning", f"warning: {warning}") for warning in list_other_warnings(history))
+
+
+def format_account(history: History) -> list[Line]:
+    """Return what the reader guessed and left out, for the commands that give no verdict."""
+    return [Line("note", f"  {title:<9} {text}") for title, text in history.account.rows()]
+
+
+@contextmanager
+def options_as_flags(format_flag: str) -> Iterator[None]:
+    """Make history errors name options by their flags. `format_flag` is the flag that selects a format."""
+
+    def format_option(name: str, value: str) -> str:
+        return option_names.format_flag(format_flag[2:] if name == "format" else name, value)
+
+    try:
+        with option_names.use_formatter(format_option):
+            yield
+    except WrongOption as error:
+        raise click.UsageError(str(error)) from error
+
+
+def _load_mapping(_: click.Context, __: click.Parameter, reference: str | None) -> Callable[..., Any] | None:
+    """Import the mapping before the outputs are checked, so that none can replace its file."""
+    return None if reference is None else load_mapping(reference)
+
+
+def _parse_columns(_: click.Context, __: click.Parameter, text: str | None) -> dict[str, str] | None:
+    if text is None:
+        return None
+    pairs = [part.partition("=") for part in text.split(",")]
+    for role, equals, _column in pairs:
+        if not role or not equals:
+            raise click.BadParameter(f"{text!r} is not valid; use pairs such as process=client,function=op")
+    if len({role.strip() for role, _equals, _column in pairs}) < len(pairs):
+        raise click.BadParameter(f"{text!r} repeats a role; give one column for each role")
+    return {role.strip(): column.strip() for role, _equals, column in pairs}
+
+
+_FLAG: Final = "--draft-mapping"
+_TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
+
+
+def with_draft_option(command: Callable[..., Any], section: str) -> Callable[..., Any]:
+    """Add the option to a command whose files are its argument `paths` or `source`."""
+
+    @wraps(command)
+    def run(*arguments: Any, draft_mapping: Path | None, **options: Any) -> Any:
+        if draft_mapping is None:
+            return command(*arguments, **options)
+        return _write_draft(options.get("paths") or options["source"], draft_mapping, options)
+
+    text = "Write a mapping for --mapping, with the best guesses and the open questions, and do nothing else."
+    path_type = click.Path(dir_okay=False, allow_dash=True, path_type=Path)
+    decorated: Callable[..., Any] = option(section, _FLAG, type=path_type, metavar="FILE", help=text)(run)
+    return decorated
+
+
+def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]) -> None:
+    from dscheck.histories.mappings.draft.drafting import draft_mapping  # slow to import
+
+    for name in ("mapping", "columns", "format"):
+        if options[name] is not None:
+            raise click.UsageError(f"{_FLAG} makes its own guesses; leave out --{name}")
+    if target.suffix != ".py" and not is_stdout(target):
+        raise click.BadParameter(f"{target} is not a Python file, such as ./mapping.py", param_hint=_FLAG)
+    check_output_path(target, _FLAG, paths)
+    read_options = build_read_options(**{name: options[name] for name in _TEXT_OPTIONS})
+    with (
+        default_memory_limit(),
+        size_limits(options["max_line"], options["max_size"]),
+        open_files(paths) as files,
+    ):
+        draft = draft_mapping(files, read_options)
+    write_text(target, draft.source)
+    if not is_stdout(target):
+        command = shlex.join(["dscheck", "verify", *map(str, paths), "--mapping", str(target)])
+        summary = (
+            f"{target}: a draft with {plural(len(draft.questions), 'open question')}; nothing was checked"
+        )
+        questions = (Line("warning", f"  - {question}") for question in draft.questions)
+        show([Line("plain", summary), *questions, Line("note", f"Read the draft, and then run: {command}")])

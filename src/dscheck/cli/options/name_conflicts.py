@@ -1,0 +1,76 @@
+"""Flags that are both an option of dscheck and a parameter of a model.
+
+The model gets the flag, so that a new option never breaks a model.  The option is always available as
+`--dscheck-NAME`.  Only the flags that a command has had from its start are reserved for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from copy import copy
+from itertools import zip_longest
+from typing import Final
+
+import click
+
+from dscheck.cli.options.sections import Option
+from dscheck.common.option_names import qualify_flag
+
+_RESERVED: Final = {
+    "explore": "mutant property deadlock no-deadlock audit coverage engine layers no-layers depth states "
+    "time memory workers walks length seed json html svg mermaid dot sarif junit progress no-progress",
+    "graph": "mutant depth limit svg dot graphml",
+    "mutate": "mutant",
+    "prove": "mutant property k houdini search time memory json html progress no-progress",
+    "sweep": "mutants depth time memory jobs into json",
+}
+"""By command.  Never add a flag: that would break models with a parameter of its name."""
+
+
+def reserved(command: click.Command) -> set[str]:
+    """Return the flags that no model can take from a command."""
+    return {f"--{name}" for name in f"help {_RESERVED.get(command.name or '', '')}".split()}
+
+
+def merge_options(
+    command: click.Command, command_params: Iterable[click.Parameter], model_options: Sequence[Option]
+) -> list[click.Parameter]:
+    """Return the options of the models and of the command, with conflicting flags renamed.
+
+    A parameter with a reserved flag becomes `--param-NAME`.
+    """
+    reserved_flags = reserved(command)
+    added = [copy(option) for option in model_options]
+    for option in added:
+        if reserved_flags.intersection(option.opts):
+            option.opts = [f"--param-{flag[2:]}" for flag in option.opts]
+            option.secondary_opts = [f"--no-{flag[2:]}" for flag in option.opts if option.secondary_opts]
+    taken = {flag for option in added for flag in (*option.opts, *option.secondary_opts)} - reserved_flags
+    return [
+        *added,
+        *(
+            _yield_flags_to_model(param, taken, reserved_flags) if isinstance(param, Option) else param
+            for param in command_params
+        ),
+    ]
+
+
+def _yield_flags_to_model(option: Option, taken: set[str], reserved_flags: set[str]) -> Option:
+    """Return a copy of the option that accepts its qualified flags, and none that a model has taken."""
+    if reserved_flags.issuperset([*option.opts, *option.aliases]):
+        return option
+    aliases = [alias for alias in option.aliases if taken.isdisjoint(alias.split("/"))]
+    spellings = []
+    for pair in zip_longest(option.opts, option.secondary_opts):
+        flags = [flag for flag in pair if flag]  # `--name`, and `--no-name` for a switch
+        qualified_flags = [qualify_flag(flag) for flag in flags]
+        if taken.isdisjoint(flags):
+            spellings.append(flags)
+            aliases.append("/".join(qualified_flags))
+        else:
+            spellings.append(qualified_flags)
+    option = copy(option)
+    option.opts = [flags[0] for flags in spellings]
+    option.secondary_opts = [flag for flags in spellings for flag in flags[1:]]
+    option.aliases = aliases
+    return option

@@ -1,0 +1,1 @@
+"""The output of commands: the terminal, the progress line, and files."""

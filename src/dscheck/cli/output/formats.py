@@ -1,0 +1,123 @@
+"""The output files of a command, each requested by its own option."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Mapping
+from importlib import import_module
+from pathlib import Path
+from typing import Any, Final, NamedTuple, TypeVar
+
+import click
+
+from dscheck.cli.options.sections import option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.files import FORCE, check_output_path, check_replaceable, is_stdout, write_text
+from dscheck.common.files import is_stream
+from dscheck.common.text import Line, escape_lines
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+_PREFIX: Final = "output_"
+"""Prepended to the names of outputs, so that they cannot collide with other arguments."""
+
+
+class Output(NamedTuple):
+    """One output format, requested with the option `--NAME`."""
+
+    name: str
+    help: str
+    writer: str
+    """The `module:function` that renders an outcome as text, or returns None if there is nothing to render.
+
+    It is imported only if the output is requested, to keep start-up fast.
+    """
+
+    def render(self, outcome: Any) -> str | None:
+        module, _, name = self.writer.partition(":")
+        text: str | None = getattr(import_module(module), name)(outcome)
+        return text
+
+
+JSON: Final = "dscheck.cli.output.formats:render_json"
+HTML: Final = "dscheck.cli.output.formats:render_html"
+VERIFICATION_JUNIT: Final = "dscheck.consistency.reports.junit:render_junit"
+DIAGRAMS: Final = (
+    Output("html", "Write an HTML page with a sequence diagram.", HTML),
+    Output("svg", "Write the sequence diagram as SVG.", "dscheck.cli.output.diagrams:render_svg"),
+    Output(
+        "mermaid",
+        "Write the sequence diagram in Mermaid format.",
+        "dscheck.cli.output.diagrams:render_mermaid",
+    ),
+    Output("itf", "Write the trace in the Informal Trace Format.", "dscheck.cli.output.diagrams:render_itf"),
+    Output("dot", "Write the trace in Graphviz format.", "dscheck.cli.output.diagrams:render_dot"),
+)
+"""The outputs that `explore` and `replay` share."""
+
+
+def render_json(outcome: Any) -> str:
+    """Render an outcome as JSON. Non-ASCII characters are escaped only if some are unprintable."""
+    data = outcome.to_json()
+    text = json.dumps(data, indent=1, ensure_ascii=False)
+    return (text if text == escape_lines(text) else json.dumps(data, indent=1)) + "\n"
+
+
+def render_html(outcome: Any) -> str:
+    page: str = outcome.to_html()
+    return page
+
+
+class Outputs:
+    """The output formats of a command. As a decorator, it adds their options."""
+
+    def __init__(self, *outputs: Output) -> None:
+        self._outputs = outputs
+
+    def __call__(self, function: F) -> F:
+        path_type = click.Path(dir_okay=False, path_type=Path)
+        force = "Overwrite files of another kind or origin."
+        function = option("Output", FORCE, "--force", is_flag=True, help=force)(function)
+        for output in reversed(self._outputs):
+            names = (f"{_PREFIX}{output.name}", f"--{output.name}")
+            function = option("Output", *names, type=path_type, metavar="FILE", help=output.help)(function)
+        return function
+
+    def pop_files(self, options: dict[str, Any], *, inputs: Iterable[Path] = ()) -> dict[str, Path]:
+        """Remove the output options from `options`, and return the requested files by format.
+
+        Unwritable paths and input files are refused at once (see `check_output_path`). Without `--force`, so
+        is an existing file that does not have the schema that this command's option writes.
+        """
+        force = options.pop(FORCE, False)
+        values = {output.name: options.pop(_PREFIX + output.name) for output in self._outputs}
+        files = {name: file for name, file in values.items() if file is not None}
+        format_by_path: dict[str, str] = {}
+        for name, file in files.items():
+            check_output_path(file, f"--{name}", inputs)
+            if not force:
+                check_replaceable(file, f"--{name}", name)
+            if is_stdout(file) or not is_stream(file):
+                path = "-" if is_stdout(file) else str(file.resolve()).casefold()
+                other = format_by_path.setdefault(path, name)
+                if other != name:
+                    raise click.UsageError(
+                        f"--{other} and --{name} name the same file, {file}; use different files"
+                    )
+        return files
+
+    @staticmethod
+    def uses_stdout(files: Mapping[str, Path]) -> bool:
+        """Return whether an output goes to standard output, so that the report must go to standard error."""
+        return any(map(is_stdout, files.values()))
+
+    def write(self, outcome: Any, files: Mapping[str, Path]) -> None:
+        """Write the requested files."""
+        for output in self._outputs:
+            if output.name in files:
+                text = output.render(outcome)
+                if text is None:
+                    message = f"{files[output.name]} was not written: there is no trace to render"
+                    show([Line("plain", message)], err=True)
+                else:
+                    write_text(files[output.name], text)

@@ -1,0 +1,120 @@
+"""The progress line of a search."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final
+
+from dscheck.cli.options.sections import option
+from dscheck.cli.output.console import show
+from dscheck.common.formatting import format_duration, format_size
+from dscheck.common.text import Line
+
+if TYPE_CHECKING:
+    from rich.live import Live
+
+ProgressCallback = Callable[[Mapping[str, float]], None]
+
+FIRST_LOG_SECONDS: Final = 5.0
+"""Outside a terminal, a shorter run prints no progress."""
+_MAX_LOG_INTERVAL: Final = 60.0
+
+progress_option = option(
+    "Output",
+    "--progress/--no-progress",
+    default=None,
+    envvar="DSCHECK_PROGRESS",
+    help="Show progress.  [default: on a terminal; elsewhere after 5 seconds]",
+)
+
+
+@contextmanager
+def progress_line(
+    enabled: bool | None, format_line: Callable[[Mapping[str, float]], str] | None = None
+) -> Iterator[ProgressCallback | None]:
+    """Yield a callback that updates the progress line, or None if progress is off.
+
+    If `enabled` is None and standard error is not a terminal, only a long run prints lines, and few.
+    `format_line` defaults to the format for a search.
+    """
+    if enabled is False:
+        yield None
+        return
+    if enabled is None and not sys.stderr.isatty():
+        yield _ProgressLog(format_line or format_search_progress).update
+        return
+    line = _ProgressLine(format_line or format_search_progress)
+    try:
+        yield line.update
+    finally:
+        line.remove()
+
+
+class _ProgressLog:
+    """Lines on standard error for a pipe or a log file, at intervals that double up to a minute."""
+
+    def __init__(self, format_line: Callable[[Mapping[str, float]], str]) -> None:
+        self._format_line = format_line
+        self._due = FIRST_LOG_SECONDS
+
+    def update(self, counters: Mapping[str, float]) -> None:
+        if (seconds := counters["seconds"]) >= self._due:
+            self._due = seconds + min(seconds, _MAX_LOG_INTERVAL)
+            show([Line("note", self._format_line(counters))], err=True)
+
+
+class _ProgressLine:
+    """A line on standard error, updated in place on a terminal and printed repeatedly elsewhere."""
+
+    def __init__(self, format_line: Callable[[Mapping[str, float]], str]) -> None:
+        self._format_line = format_line
+        self._live: Live | None = None
+
+    def update(self, counters: Mapping[str, float]) -> None:
+        from rich.console import Console  # imported lazily: most searches end before the first update
+        from rich.live import Live
+        from rich.text import Text
+
+        if self._live is None:
+            self._live = Live(console=Console(stderr=True), auto_refresh=False, transient=True)
+            self._live.start()
+        text = Text(self._format_line(counters), style="dim", no_wrap=True, overflow="ellipsis")
+        if self._live.console.is_terminal:
+            self._live.update(text, refresh=True)
+        else:
+            self._live.console.print(text, soft_wrap=True)
+
+    def remove(self) -> None:
+        """Erase the line."""
+        if self._live is not None:
+            self._live.stop()
+
+
+def format_search_progress(counters: Mapping[str, float]) -> str:
+    seconds = max(counters["seconds"], 1e-9)
+    parts = []
+    if "states" in counters:
+        parts += [
+            f"depth {counters['depth']:.0f}",
+            f"{_abbreviate(counters['states'])} states",
+            f"{_abbreviate(counters['frontier'])} in frontier",
+            f"{_abbreviate(counters['states'] / seconds)}/s",
+        ]
+    if "nodes" in counters:
+        parts.append(f"{_abbreviate(counters['nodes'])} MDD nodes")
+    parts.append(f"{counters['python_calls']:,.0f} Python calls")
+    if "bytes" in counters:
+        parts.append(format_size(counters["bytes"]))
+    parts.append(format_duration(seconds))
+    if slowest := getattr(counters, "slowest", ""):
+        parts.insert(2, f"slowest: {slowest}")  # a terminal cuts off the line's end
+    return "  ".join(parts)
+
+
+def _abbreviate(count: float) -> str:
+    """Format a count as 1,234, 12 k or 1.2 M."""
+    if count < 10_000:
+        return f"{count:,.0f}"
+    return f"{count / 1e3:.0f} k" if count < 1e6 else f"{count / 1e6:.1f} M"

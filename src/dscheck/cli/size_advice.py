@@ -1,0 +1,66 @@
+"""Advice on a model's default size: it may be too large to finish, or too small to show some bugs."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.cli.output.console import show
+from dscheck.common.formatting import join_with_and
+from dscheck.common.text import Line
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+FEASIBLE: Final = {
+    "dscheck.models.consensus.raft.Raft": {
+        "explore": ("raft --depth 12", "raft --nodes 2", "raft --terms 1 --engine symbolic"),
+        "mutate": ("raft --nodes 2 --crashes 0",),
+    }
+}
+"""For each model whose default size is too large, and each command: arguments with which it finishes."""
+_LIMITS: Final = ("depth", "states", "time", "walks")
+
+
+def warn_if_too_large(
+    command: str, model: type[Model], params: Mapping[str, Any], options: Mapping[str, Any]
+) -> None:
+    """Print commands that finish, if the parameters are the defaults and no option ends the search."""
+    feasible = FEASIBLE.get(f"{model.__module__}.{model.__qualname__}")
+    has_limit = options["engine"] != "explicit" or any(options.get(name) is not None for name in _LIMITS)
+    if (
+        not feasible
+        or has_limit
+        or any(params[name] != one.default for name, one in model.parameters().items())
+    ):
+        return
+    text = f"{model.__name__} has too many states at its default size: the search will not finish. These do:"
+    commands = (Line("note", f"  dscheck {command} {arguments}") for arguments in feasible[command])
+    show([Line("warning", text), *commands], err=True)
+
+
+def advise_larger_sizes(model: type[Model], params: Mapping[str, Any], reference: str) -> Iterator[Line]:
+    """Yield a command for each other size that mutants need, if `params` are the defaults."""
+    defaults = {name: param.default for name, param in model.parameters().items()}
+    if params != defaults:
+        return
+    mutants_by_flags: dict[str, list[str]] = {}
+    for mutant in model.mutants:
+        assert mutant.caught is not None
+        caught = mutant.caught.params
+        changed = {name: value for name, value in caught.items() if value != defaults.get(name, value)}
+        is_larger = any(type(value) is not int or value > defaults[name] for name, value in changed.items())
+        if is_larger or (changed and mutant.caught.needs_params):
+            flags = " ".join(_format_flag(name, changed[name]) for name in defaults if name in changed)
+            mutants_by_flags.setdefault(flags, []).append(mutant.__name__)
+    for flags, names in mutants_by_flags.items():
+        command = f"dscheck explore {shlex.quote(reference)} {flags}"
+        yield Line("note", f"  next      to rule out a bug like {join_with_and(names)}: {command}")
+
+
+def _format_flag(name: str, value: object) -> str:
+    flag = name.replace("_", "-")
+    if isinstance(value, bool):
+        return f"--{flag}" if value else f"--no-{flag}"
+    return f"--{flag} {shlex.quote(str(value))}"

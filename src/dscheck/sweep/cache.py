@@ -1,0 +1,74 @@
+"""The cache of results in a sweep folder (`sweep --into`)."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from dscheck.checker.notation.properties import LIVENESS
+from dscheck.common.files import atomic_write
+from dscheck.common.stored import RESULT
+from dscheck.common.verdict import Verdict
+from dscheck.models._revisions import CHANGES
+from dscheck.sweep import dependencies
+from dscheck.sweep.runner import ClusterRunner, Job, LocalRunner, NoResultError
+
+_DOUBT: Final = {"reason": str, "remedy": str}
+_SHAPE: Final = {
+    "verdict": {verdict.value for verdict in Verdict},
+    "sentence": str,
+    "warnings": [str],
+    "cost": {"seconds": float},
+    "covered": {"promises": [{"kind": str}]},
+    "account?": {"assumptions": [str], "untested": [_DOUBT], "left_out": [{"what": str, **_DOUBT}]},
+    "model?": {"module": str},
+    "finding?": ({"name": str}, None),
+    "inputs?": dependencies.SHAPE,
+}
+"""The part of a stored result that a sweep uses."""
+_PROBE: Final = "--states=2000"
+
+
+def load_or_run(
+    job: Job, runner: LocalRunner | ClusterRunner, file: Path | None
+) -> tuple[dict[str, Any], bool]:
+    """Return the result of a search as JSON data, and whether it was reused from `file`."""
+    try:
+        if file and file.exists():
+            stored = RESULT.read(file, _SHAPE, "remove it to repeat that search")
+            if _is_current(stored, job, runner):
+                return stored, True
+        result = runner.run(job)
+    except NoResultError as error:
+        return {"verdict": Verdict.INVALID.value, "sentence": str(error)}, False
+    if file and result["stop"] != "interrupted":  # for example by a shutdown of its machine
+        with atomic_write(file) as temporary:
+            temporary.write_text(json.dumps(result, indent=1) + "\n", "utf-8")
+    return result, False
+
+
+def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterRunner) -> bool:
+    if Verdict(stored["verdict"]) in (Verdict.UNDECIDED, Verdict.INVALID):
+        return False
+    if _may_be_advisory(stored):
+        return False
+    if "inputs" in stored:
+        return dependencies.are_unchanged(stored["inputs"], job.file.parent)
+    # Release 0.1.0 recorded no inputs, and some of its liveness verdicts were wrong.  The name of the file
+    # covers `job.sources`; a short search shows whether the model reads anything else.
+    if any(checked["kind"] in LIVENESS for checked in stored["covered"]["promises"]):
+        return False
+    probe = runner.run(replace(job, arguments=[*job.arguments, _PROBE]))
+    is_covered = set(probe["inputs"]["files"]) <= set(job.sources)
+    return is_covered and Verdict(probe["verdict"]) is not Verdict.INVALID
+
+
+def _may_be_advisory(stored: dict[str, Any]) -> bool:
+    """Return whether release 0.2.0 may have failed a subclass of a catalogue model on an added property."""
+    model, finding = stored.get("model", {}), stored.get("finding")
+    if not finding or "revision" in model or model.get("module", "").startswith("dscheck."):
+        return False
+    added = (name for changes in CHANGES.values() for change in changes for name in change.new_properties)
+    return finding["name"] in added

@@ -1,0 +1,240 @@
+"""Running the searches of a sweep in parallel, and the table of their results."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import dataclass
+from decimal import Decimal
+from functools import partial
+from itertools import compress
+from pathlib import Path
+from queue import SimpleQueue
+from typing import Any, Final
+
+from dscheck.checker.notation.model import Model
+from dscheck.common.account import Account, Exercise
+from dscheck.common.cluster import connected
+from dscheck.common.formatting import format_duration, join_with_and, plural
+from dscheck.common.option_names import qualify_flag
+from dscheck.common.resources import default_workers
+from dscheck.common.stored import SWEEP
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.common.version import version
+from dscheck.sweep.cache import load_or_run
+from dscheck.sweep.runner import ClusterRunner, Job, LocalRunner
+
+_ROLES: Final = {Verdict.HOLDS: "good", Verdict.UNDECIDED: "warning"}
+
+
+@dataclass(frozen=True)
+class SweepCell:
+    """One search of a sweep."""
+
+    reference: str
+    """The model's name or path, as typed."""
+    model: type[Model]
+    variant: type[Model]
+    """The model, or a mutant of it."""
+    params: dict[str, Any]
+    """The parameter values that the user chose."""
+
+    @property
+    def is_mutant(self) -> bool:
+        """Whether the search is expected to find a violation."""
+        return self.variant is not self.model
+
+    @property
+    def name(self) -> str:
+        """A name that is safe in a file name."""
+        readable = "-".join(
+            [self.variant.__name__, *(f"{name}-{value}" for name, value in self.params.items())]
+        )
+        return "".join(char if char.isalnum() else "-" for char in readable)[:80]
+
+    @property
+    def arguments(self) -> list[str]:
+        """The arguments of `dscheck explore`. A mutant defaults to the parameters that expose its bug."""
+        caught = self.variant.caught if self.is_mutant else None
+        params = {**(caught.params if caught else {}), **self.params}
+        mutant = [f"--mutant={self.variant.__name__}"] if self.is_mutant else []
+        return [self.reference, *mutant, *(_format_flag(name, value) for name, value in params.items())]
+
+
+def _format_flag(name: str, value: Any) -> str:
+    flag = name.replace("_", "-")
+    return f"--{'' if value else 'no-'}{flag}" if isinstance(value, bool) else f"--{flag}={value}"
+
+
+class SweepTable:
+    """The results of all searches of a sweep."""
+
+    def __init__(self, cells: Sequence[SweepCell]) -> None:
+        self.cells = cells
+        self.results: list[dict[str, Any]] = []
+        """The result of each finished cell, in the format of `dscheck explore --json`."""
+        self._reused: list[bool] = []
+        names = dict.fromkeys(name for cell in cells for name in cell.params)
+        values = {name: {str(cell.params.get(name, "")) for cell in cells} for name in names}
+        self._widths = {
+            name: 2 + max(map(len, (name, *texts))) for name, texts in values.items() if len(texts) > 1
+        }
+        """The column width of each parameter that has several values."""
+
+    def format_heading(self) -> Line:
+        return self._format_row("heading", {name: name for name in self._widths}, "verdict")
+
+    def _format_row(self, role: str, values: dict[str, Any], verdict_text: str) -> Line:
+        columns = (f"{values.get(name, '')!s:<{width}}" for name, width in self._widths.items())
+        return Line(role, "".join(columns) + verdict_text)
+
+    def add(self, result: dict[str, Any], *, is_reused: bool) -> Line:
+        """Store the result of the next cell, and return its row."""
+        cell = self.cells[len(self.results)]
+        self.results.append(result)
+        self._reused.append(is_reused)
+        verdict = Verdict(result["verdict"])
+        role = _ROLES.get(verdict, "bad")
+        if cell.is_mutant:
+            role = "good" if verdict is Verdict.VIOLATED else "plain"
+        remark = "reused" if is_reused else format_duration(result.get("cost", {}).get("seconds", 0.0))
+        if count := len(_list_warnings(result)):
+            remark += f", {plural(count, 'warning')}"
+        return self._format_row(role, cell.params, f"{result['sentence']}  ({remark})")
+
+    @property
+    def account(self) -> Account:
+        """The number of searches by verdict, and the assumptions of those that hold."""
+        holding = [result for result in self.results if Verdict(result["verdict"]) is Verdict.HOLDS]
+        assumptions = [text for result in holding for text in _get_account(result).assumptions]
+        reused = list(compress(self.results, self._reused))
+        if reused:
+            assumptions.append(f"{plural(len(reused), 'result')} reused, as the input files are unchanged")
+        if legacy_count := sum("inputs" not in result for result in reused):
+            assumptions.append(
+                f"{legacy_count} of them stored by dscheck 0.1.0, whose input files were inferred from a "
+                "short search"
+            )
+        counts = Counter(result["verdict"] for result in self.results)
+        return Account(
+            exercised=(Exercise("result", len(self.results), dict(counts)),),
+            assumptions=tuple(dict.fromkeys(assumptions)),
+        )
+
+    def _collect_verdicts(self, variant: type[Model]) -> set[Verdict]:
+        done = zip(self.cells, self.results, strict=False)
+        return {Verdict(result["verdict"]) for cell, result in done if cell.variant is variant}
+
+    def _list_uncaught(self, *, is_decided: bool) -> list[str]:
+        """Return the mutants that no search caught: those that always hold if `is_decided`, else the rest."""
+        mutants = {
+            cell.variant: self._collect_verdicts(cell.variant) for cell in self.cells if cell.is_mutant
+        }
+        return [
+            mutant.__name__
+            for mutant, verdicts in mutants.items()
+            if Verdict.VIOLATED not in verdicts and (verdicts == {Verdict.HOLDS}) is is_decided
+        ]
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the worst verdict; a mutant that holds everywhere counts as a violation."""
+        verdicts = {verdict for cell in self.cells for verdict in self._collect_verdicts(cell.model)}
+        if Verdict.INVALID in verdicts:
+            return Verdict.INVALID.exit_code
+        if Verdict.VIOLATED in verdicts or self._list_uncaught(is_decided=True):
+            return Verdict.VIOLATED.exit_code
+        complete = verdicts == {Verdict.HOLDS} and not self._list_uncaught(is_decided=False)
+        return self.account.verdict(complete=complete).exit_code
+
+    def format_footer(self) -> Iterator[Line]:
+        done = zip(self.cells, self.results, strict=True)
+        notes = (
+            f"{cell.variant.__name__}: {text}" for cell, result in done for text in _list_warnings(result)
+        )
+        yield from (Line("warning", f"warning: {text}") for text in dict.fromkeys(notes))
+        yield from (Line("note", f"assumed: {text}") for text in self.account.assumptions)
+        if missed := self._list_uncaught(is_decided=True):
+            yield Line("bad", f"mutants not caught: {join_with_and(missed)}")
+        if undecided := self._list_uncaught(is_decided=False):
+            yield Line("warning", f"mutants not caught, but undecided: {join_with_and(undecided)}")
+
+    def to_json(self) -> dict[str, Any]:
+        """Return each search's arguments and result (as in `explore --json`) as JSON data."""
+        done = zip(self.cells, self.results, self._reused, strict=True)
+        searches = [
+            {"arguments": cell.arguments, "result": result, "reused": reused} for cell, result, reused in done
+        ]
+        account = self.account.to_json()
+        return {"schema": SWEEP.schema, "dscheck": version(), "searches": searches, "account": account}
+
+
+def _list_warnings(result: dict[str, Any]) -> list[str]:
+    """Return the doubts and warnings of a result, or none if it is a violation."""
+    if result["verdict"] == Verdict.VIOLATED.value:
+        return []
+    account = _get_account(result)
+    return [*map(str, account.doubts), *(() if account.strict else result.get("warnings", ()))]
+
+
+def _get_account(result: dict[str, Any]) -> Account:
+    return Account.from_json(result.get("account", {}))
+
+
+def run_searches(
+    table: SweepTable,
+    *,
+    depth: int | None,
+    time: float | None,
+    memory: int | None,
+    jobs: int | None,
+    cluster: str | None,
+    into: Path | None,
+    allow_vacuous: bool,
+    strict: bool,
+) -> Iterator[Line]:
+    """Run the table's searches and yield its heading and rows in order. Results are cached in `into`."""
+    limits = {"depth": depth, "time": time, "memory": memory}
+    flags = [f"--{name}={Decimal(str(value)):f}" for name, value in limits.items() if value is not None]
+    flags += [qualify_flag("--allow-vacuous")] if allow_vacuous else []
+    if into is not None:
+        into.mkdir(parents=True, exist_ok=True)
+    with connected(cluster) as machines:
+        jobs = min(jobs or (machines.cores if machines else default_workers()), len(table.cells))
+        runner = ClusterRunner(machines) if machines else LocalRunner(jobs)
+        yield table.format_heading()
+        with ThreadPoolExecutor(jobs) as pool, closing(runner):
+            try:
+                for result, is_reused in _map_in_order(
+                    pool, partial(_run_cell, runner, flags, into, strict=strict), table.cells
+                ):
+                    yield table.add(result, is_reused=is_reused)
+            finally:
+                pool.shutdown(wait=False, cancel_futures=True)
+
+
+def _map_in_order(
+    pool: ThreadPoolExecutor, search: Callable[[SweepCell], Any], cells: Sequence[SweepCell]
+) -> Iterator[Any]:
+    """Map like `pool.map`, but safely under Ctrl-C."""
+    finished: list[SimpleQueue[Future[Any]]] = [SimpleQueue() for _ in cells]
+    for cell, queue in zip(cells, finished, strict=True):
+        pool.submit(search, cell).add_done_callback(queue.put)
+    return (queue.get().result() for queue in finished)
+
+
+def _run_cell(
+    runner: LocalRunner | ClusterRunner,
+    flags: Sequence[str],
+    into: Path | None,
+    cell: SweepCell,
+    *,
+    strict: bool,
+) -> tuple[dict[str, Any], bool]:
+    if strict and not cell.is_mutant:  # a mutant that holds must fail the sweep, with warnings or without
+        flags = [*flags, qualify_flag("--strict")]
+    job = Job.from_model(cell.model, [*cell.arguments, *flags])
+    return load_or_run(job, runner, into and into / f"{cell.name}-{job.digest}.json")
