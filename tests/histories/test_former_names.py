@@ -1,7 +1,8 @@
 """The released names of the table reader still work."""
 
+from importlib import import_module
+
 from dscheck.histories.formats.columns import cells, mapping, table
-from dscheck.histories.formats.columns import reading as tables
 
 
 def test_former_cell_functions_are_aliases():
@@ -18,4 +19,5 @@ def test_roles_accept_former_keywords_and_attributes():
 def test_table_keeps_its_former_methods(tmp_path):
     rows = table.Table.of(tmp_path, "csv", ["client", "op"], [["1"], ["read"]], [2], wanted={})
     assert rows.each("function", str.upper) == ["READ"]
+    tables = import_module(".tables", table.__package__)
     assert tables.history_of(rows).functions == ("read",)

@@ -58,8 +58,10 @@ class HistoryError(DscheckError):
 
     def __str__(self) -> str:
         location = [] if self.file is None else [self.file]
-        location += [] if self.line is None else [f"line {self.line:,}"]
-        location += [] if self.byte is None else [f"byte {self.byte:,}"]
+        if self.line is not None:
+            location.append(f"line {self.line:,}")
+        if self.byte is not None:
+            location.append(f"byte {self.byte:,}")
         problem = shorten_input(self.problem)
         text = f"{', '.join(location)}: {problem}" if location else problem
         if not self.fix:

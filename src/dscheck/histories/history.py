@@ -132,6 +132,10 @@ class MicroOperations:
         """The kinds that occur."""
         return frozenset(kind for kind in range(len(MICRO_KINDS)) if (self.kind == kind).any())
 
+    def owners(self) -> npt.NDArray[np.intp]:
+        """Return, for each step, the row of its transaction."""
+        return np.repeat(np.arange(len(self.offsets) - 1), np.diff(self.offsets))
+
     def select(self, kept: npt.NDArray[np.bool_]) -> MicroOperations:
         """Return only the steps in this mask. Each transaction keeps its row."""
         offsets = np.concatenate([[0], np.cumsum(kept)])[self.offsets]

@@ -101,8 +101,9 @@ def is_plain_read(function: str) -> bool:
 
 def is_named_like_a_read(function: str) -> bool:
     """Whether the name is that of a read, or starts with one as `get_item` and `readFile` do."""
-    first, *others = re.split(r"[_-]|(?=[A-Z])", function.lstrip("_")[:1].lower() + function.lstrip("_")[1:])
-    is_update = not {"and", "or"}.isdisjoint(map(str.lower, others))
+    name = function.lstrip("_")
+    first, *others = re.split(r"[_-]|(?=[A-Z])", name[:1].lower() + name[1:])
+    is_update = not {"and", "or"}.isdisjoint(map(str.lower, others))  # as in `get_and_set`
     starts_like_a_read = is_plain_read(first) or first in ("retrieve", "download")
     return is_plain_read(function) or (starts_like_a_read and not is_update)
 
@@ -122,7 +123,13 @@ def with_raised_reading(history: History, rows: Sequence[int]) -> History:
         return history
     counts = Counter(history.watched[row].error for row in rows)
     omissions = tuple(
-        Omission(f"{plural(count, 'read')} that raised {name}", count, _REASON, _RAISED_REMEDY, True)
+        Omission(
+            f"{plural(count, 'read')} that raised {name}",
+            count,
+            _REASON,
+            _RAISED_REMEDY,
+            may_hide_violation=True,
+        )
         for name, count in counts.items()
     )
     watched = history.watched.copy()
@@ -164,6 +171,7 @@ def combine_with_readings(
     )
     if not omissions:
         return combined
+    # a part with fewer readings than the others repeats its last one
     readings = [part.other_readings.histories if part.other_readings else (part,) for part in parts]
     others = tuple(
         combine([histories[min(index, len(histories) - 1)] for histories in readings])

@@ -28,7 +28,7 @@ from dscheck.histories.normalize.folders import (
     report_skipped_files,
     split_history_files,
 )
-from dscheck.histories.normalize.stage import Stage
+from dscheck.histories.normalize.stage import Stage, compile_ignore_lines
 from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.sources.files import as_regular_files, is_stream, open_stream, read_head
 from dscheck.histories.sources.records import ReadOptions
@@ -189,12 +189,7 @@ def build_read_options(
         raise WrongOption("a mapping says how its records are read", fix=f"omit {{{unused[0]}=}}")
     if encoding is not None:
         check_encoding(encoding)
-    try:
-        ignored = None if ignore_lines is None else re.compile(ignore_lines)
-    except (re.error, RecursionError, OverflowError) as error:
-        problem = f"{ignore_lines!r} is not a regular expression: {error}"
-        raise WrongOption(problem, fix="correct {ignore_lines=}") from None  # noqa: RUF027
-    return ReadOptions(encoding, ignored, bool(truncated), table=table)
+    return ReadOptions(encoding, compile_ignore_lines(ignore_lines), bool(truncated), table=table)
 
 
 @contextmanager
@@ -253,7 +248,7 @@ def _select_files(sources: Sequence[Path]) -> tuple[Sequence[Path], Sequence[Pat
 
 
 def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, Any]) -> History:
-    first = next(filter(read_head, paths), paths[0]) if paths[1:] else paths[0]
+    first = next(filter(read_head, paths), paths[0]) if len(paths) > 1 else paths[0]
     module = _select_format(first, format, options, is_split=len(paths) > 1)
     try:
         if len(paths) > 1 and hasattr(module, "load_rows"):

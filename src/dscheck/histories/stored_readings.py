@@ -1,4 +1,8 @@
-"""The other readings of a history as plain data, which survive saving, merging and partitioning."""
+"""The other readings of a history as plain data, which survive saving, merging and partitioning.
+
+An ambiguous input has several *readings*: histories that differ in a few outcomes or values (see
+`OtherReadings` and `Suspect`). Each is stored as its changes to the main history, by line number.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,10 @@ class StoredReadings(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class _StoredReading:
-    """Keeps all changes, although the history may be only a sample of its file."""
+    """A reading that is built on demand.
+
+    The history may be only a sample of its file, so the changes are kept whole, to be exported again.
+    """
 
     changes: tuple[Change, ...]
     history: History

@@ -127,6 +127,7 @@ def _check_values(history: History) -> None:
     nested = [items] if history.micro is None else [items, history.micro.key, history.micro.value]
     if not all(_is_valid_code(column, history.values).all() for column in nested):
         raise HistoryError("a value contains an unknown value code", file=history.name)
+    # a compound may contain only compounds with smaller numbers, which rules out cycles
     owner = np.repeat(np.arange(len(history.values.kinds)), np.diff(history.values.offsets))
     if ((items >= COMPOUND) & (items < ATOM) & (items - COMPOUND >= owner)).any():
         raise HistoryError("a value contains itself", file=history.name)
@@ -134,7 +135,7 @@ def _check_values(history: History) -> None:
 
 def _is_valid_code(codes: Numbers, values: Values) -> npt.NDArray[np.bool_]:
     atoms, compounds = len(values.atoms), len(values.kinds)
-    small = 2**60
+    small = 2**60  # integers below this are their own codes
     is_valid: npt.NDArray[np.bool_] = (codes > -small) & (codes < small)
     is_valid |= codes == NIL
     is_valid |= (codes >= COMPOUND) & (codes < COMPOUND + compounds)

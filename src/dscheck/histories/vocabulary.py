@@ -172,10 +172,12 @@ def use_vocabulary(
 
 def parse_names(names: Names) -> frozenset[str]:
     """Parse the option `ignore`. Raises WrongOption if it has anything but names."""
+    if names is None:
+        return frozenset()
     if isinstance(names, str):
         listed = names.split(",")
     else:
-        listed = list(names) if isinstance(names, Iterable) else [] if names is None else [names]
+        listed = list(names) if isinstance(names, Iterable) else [names]
     if not all(isinstance(name, str) for name in listed):
         raise WrongOption(f"{names!r:.60} is not a list of names", fix="write {ignore=level,trace_id}")
     return frozenset(filter(None, map(str.strip, listed)))

@@ -217,7 +217,7 @@ def _count_aborted_writes(history: History) -> Counter[tuple[Any, ...]]:
     micro = history.micro
     if micro is None:
         return Counter()
-    owner = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
+    owner = micro.owners()
     writes = np.flatnonzero((history.outcome[owner] == FAIL) & (micro.kind != READ))
     value = history.values.value
     columns = (micro.kind[writes], micro.key[writes], micro.value[writes])

@@ -72,11 +72,15 @@ class Evidence:
         outcomes = _count_outcomes(history)
         calls = (Exercise(f"{name} call", sum(parts.values()), parts) for name, parts in outcomes.items())
         faults = (_count_injections(name, injections) for name, injections in self.faults.items())
-        reads = [Exercise("node", len(self.read_nodes), {"read at the end": len(self.read_nodes)})]
+        exercised = [*calls, *faults]
+        if len(self.read_nodes) > 1:
+            exercised.append(
+                Exercise("node", len(self.read_nodes), {"read at the end": len(self.read_nodes)})
+            )
         assumption = f"the replicas caught up in the {self.settle_seconds:g} s before the final reads"
         doubts = (*self._find_call_doubts(outcomes, redact), *self._find_recovery_doubts(redact))
         return Account(
-            exercised=(*calls, *faults, *(reads if len(self.read_nodes) > 1 else [])),
+            exercised=tuple(exercised),
             assumptions=(assumption,) if self.settle_seconds else (),
             untested=doubts,
             warnings=tuple(map(redact, self._find_warnings())),
@@ -108,17 +112,20 @@ class Evidence:
                 yield Doubt(f"the fault {name} never took effect", remedy if injections else "record again")
             elif any(one.has_struck and not one.is_tested for one in injections):
                 yield Doubt(f"no operation succeeded after the fault {name}", WAIT_LONGER)
-        for name, error in self.progress.attempts.failing_since_recovery().items() if self.faults else ():
-            last_error = f" (last error: {redact(error)})" if error else ""
-            yield Doubt(f"no {name} succeeded after the last fault{last_error}", WAIT_LONGER)
+        if self.faults:
+            for name, error in self.progress.attempts.failing_since_recovery().items():
+                last_error = f" (last error: {redact(error)})" if error else ""
+                yield Doubt(f"no {name} succeeded after the last fault{last_error}", WAIT_LONGER)
 
     def _find_warnings(self) -> Iterator[str]:
-        for name, error in () if self.faults else self.progress.attempts.failing_since_recovery().items():
-            yield f"every {name} failed at the end of the run" + (f": {error}" if error else "")
+        if not self.faults:
+            for name, error in self.progress.attempts.failing_since_recovery().items():
+                yield f"every {name} failed at the end of the run" + (f": {error}" if error else "")
         if self.lacks_leader:
             yield "the nodes agreed on no leader at the end of the run"
-        for node, error in sorted(self.unread_nodes.items()) if self.read_nodes else ():
-            yield f"the final read of node {node + 1} did not complete: {error}"
+        if self.read_nodes:
+            for node, error in sorted(self.unread_nodes.items()):
+                yield f"the final read of node {node + 1} did not complete: {error}"
         if self.faults and not self.has_final_read:
             yield "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
 

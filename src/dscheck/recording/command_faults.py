@@ -203,8 +203,9 @@ class CommandFault:
     def check(self, system: System) -> None:
         """Raise DscheckError unless the fault's targets can be named in this system."""
         names, count = self._list_names(system), count_nodes(system)
-        for name in names if self._has_targets else ():
-            require_safe_name(name)
+        if self._has_targets:
+            for name in names:
+                require_safe_name(name)
         if self._target == "leader" and len(names) != count:
             raise DscheckError(
                 f"{self.name} needs one name for each node, in the same order, but there are "

@@ -180,10 +180,8 @@ def _choose_network(faults: Sequence[str], system_type: type[System], size: int)
     try:
         return NamespaceNetwork(size)
     except DscheckError as error:
-        obstacle = (
-            "duplicate" if "duplicate" in faults else "" if system_type.advertises else system_type.name
-        )
-        if obstacle:
+        if "duplicate" in faults or not system_type.advertises:
+            obstacle = "duplicate" if "duplicate" in faults else system_type.name
             raise DscheckError(f"{obstacle} does not work through proxies, and {error}") from error
         return ProxyNetwork(size, str(error))
 

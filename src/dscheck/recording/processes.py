@@ -175,7 +175,8 @@ class Server:
 
     def _send(self, number: signal.Signals, processes: Sequence[int]) -> None:
         """Signal these processes, and first the server's group if its leader is among them."""
-        for process in [-self._pid] * (self._pid in processes) + [*processes]:
+        group = [-self._pid] if self._pid in processes else []  # a negative id names a group
+        for process in [*group, *processes]:
             with suppress(ProcessLookupError):
                 os.kill(process, number)
 

@@ -174,9 +174,9 @@ class OwnedLock(Specification):
     def step(self, state: Any, call: Call) -> Any:
         holder, depth, *_ = state
         is_holder = depth > 0 and same(holder, call.process)
-        is_possible = is_holder if call.function == "release" else not depth or (is_holder and self.reentrant)
-        is_possible = is_possible and self.__allows_token(state, _token(call))
-        if not is_possible:
+        may_acquire = not depth or (is_holder and self.reentrant)
+        is_allowed = is_holder if call.function == "release" else may_acquire
+        if not is_allowed or not self.__allows_token(state, _token(call)):
             return state if call.returned(False) else REFUSED
         if call.result is False:
             return REFUSED
@@ -187,28 +187,24 @@ class OwnedLock(Specification):
         _, depth, greatest, is_exact = state
         if not _is_token(token) or greatest is None:
             return True
-        return bool(token > greatest if not depth else token == greatest if is_exact else token >= greatest)
+        if not depth:
+            return bool(token > greatest)
+        return bool(token == greatest if is_exact else token >= greatest)
 
     def __acquire(self, state: Any, call: Call) -> Any:
         _, depth, greatest, is_exact = state
         if _is_token(call.result):
             return (call.process, depth + 1, call.result, True)
-        is_indeterminate = not depth and call.result is UNKNOWN and greatest is not None
-        return (
-            call.process,
-            depth + 1,
-            greatest + is_indeterminate if is_indeterminate else greatest,
-            is_exact and depth > 0,
-        )
+        if not depth and call.result is UNKNOWN and greatest is not None:
+            greatest += 1  # the unknown token was at least this
+        return (call.process, depth + 1, greatest, is_exact and depth > 0)
 
     def __release(self, state: Any, call: Call) -> Any:
         holder, depth, greatest, is_exact = state
         token = call.argument if _is_token(call.argument) else greatest
-        return (
-            (holder, depth - 1, token, is_exact or token is not greatest)
-            if depth > 1
-            else (None, 0, token, False)
-        )
+        if depth > 1:
+            return (holder, depth - 1, token, is_exact or token is not greatest)
+        return (None, 0, token, False)
 
     def validate_call(self, call: Call) -> str | None:
         return _validate_token(call)

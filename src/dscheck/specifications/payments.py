@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from typing import Any
 
 from dscheck.common.errors import DscheckError
@@ -24,6 +24,9 @@ from dscheck.specifications.specification import (
     describe_bad_argument,
     format_literal,
 )
+
+_Payment = tuple[Hashable, Number, Hashable]
+"""The id, the amount, and the receipt or None."""
 
 
 class Payments(Specification):
@@ -50,25 +53,11 @@ class Payments(Specification):
         return ()
 
     def step(self, state: Any, call: Call) -> Any:
-        if call.function == "read":
-            paid = _sum(state)
-            is_empty = call.result is None and not state
-            return (
-                state if call.result is UNKNOWN or is_empty or matches_number(call.result, paid) else REFUSED
-            )
-        payment, amount = call.argument
-        existing = next((entry for entry in state if same(entry[0], payment)), None)
-        if call.result is False:
-            return state if existing is None or not is_close(existing[1], to_number(amount)) else REFUSED
-        receipt = None if call.result is UNKNOWN or call.result is True else call.result
-        if existing is None:
-            return sort_canonically((*state, (payment, to_number(amount), receipt)))
-        if receipt is None or same(receipt, existing[2]):
-            return state
-        others = (entry for entry in state if entry is not existing)
-        return (
-            sort_canonically((*others, (payment, existing[1], receipt))) if existing[2] is None else REFUSED
-        )
+        if call.function != "read":
+            return _pay(state, call)
+        total = _sum(state)
+        is_empty = call.result is None and not state
+        return state if call.result is UNKNOWN or is_empty or matches_number(call.result, total) else REFUSED
 
     def validate_call(self, call: Call) -> str | None:
         argument = call.argument
@@ -81,6 +70,33 @@ class Payments(Specification):
     def describe(self, state: Any) -> str:
         paid = ", ".join(f"{payment}: {format_number(amount)}" for payment, amount, _ in state)
         return f"{format_number(_sum(state))} paid" + (f" ({paid})" if state else "")
+
+
+def _pay(state: Any, call: Call) -> Any:
+    """Return the state after a call of `pay`, or REFUSED if its result is impossible."""
+    payment_id, amount = call.argument
+    was_declined = call.result is False
+    receipt = None if call.result is UNKNOWN or call.result is True else call.result
+    earlier = _find_payment(state, payment_id)
+    if earlier is None:
+        return state if was_declined else sort_canonically((*state, (payment_id, to_number(amount), receipt)))
+    _, earlier_amount, earlier_receipt = earlier
+    if was_declined:  # a retry may be declined only if it changes the amount
+        return REFUSED if is_close(earlier_amount, to_number(amount)) else state
+    if receipt is None or same(receipt, earlier_receipt):
+        return state
+    if earlier_receipt is not None:  # two receipts mean two charges
+        return REFUSED
+    others = (payment for payment in state if payment is not earlier)
+    return sort_canonically((*others, (payment_id, earlier_amount, receipt)))
+
+
+def _find_payment(state: Iterable[_Payment], wanted_id: Hashable) -> _Payment | None:
+    for payment in state:
+        payment_id, _, _ = payment
+        if same(payment_id, wanted_id):
+            return payment
+    return None
 
 
 def _sum(state: Any) -> Number:

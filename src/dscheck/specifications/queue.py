@@ -107,7 +107,9 @@ def _accept_positional_order(init: _Init) -> _Init:
 
     @wraps(init)
     def wrapper(self: Any, *args: Any, **keywords: Any) -> None:
-        init(self, *((None, *args) if len(args) == 1 and isinstance(args[0], bool) else args), **keywords)
+        if len(args) == 1 and isinstance(args[0], bool):
+            args = (None, *args)
+        init(self, *args, **keywords)
 
     return cast(_Init, wrapper)
 

@@ -1,4 +1,9 @@
-"""Leave out the options of watched calls, for a data type that has none, and account for them."""
+"""Leave out the options of watched calls, and account for them.
+
+`Recorder.watch` records calls such as `set(key, value, nx=True, ttl=5)`, but the built-in data types take no
+options. So the effect of each option is guessed from its name. Conditions on a key's existence, and the
+defaults of reads, are resolved from the history. Other options may excuse a violation on their key.
+"""
 
 from __future__ import annotations
 
@@ -120,13 +125,17 @@ def without_options(
     counts, excuses = Counter[tuple[str, Effect, bool]](), dict[int, Excuse]()
     amounts, spreading = _find_amounts(history), ""
     keys = history.key.tolist()
+    # the keys with an option that may do more than make them expire
     beyond_expiry = {
         keys[row] for row in effects if set(effects[row].values()) - {Effect.NONE, Effect.EXPIRES}
     }
     for row, call in iter_watched(history):
         extras = dict.fromkeys(call.extras if is_built_in else (), Effect.EXTRA)
-        beyond_expiry |= {keys[row]} if extras else set()
-        for name, effect in (effects[row] | extras).items() if history.outcome[row] != FAIL else ():
+        if extras:
+            beyond_expiry.add(keys[row])
+        if history.outcome[row] == FAIL:
+            continue
+        for name, effect in (effects[row] | extras).items():
             known = Effect.UNCHECKED if effect is Effect.CONDITION and row in unclear else effect
             may_hide = known is Effect.UNCHECKED or (known is Effect.UNKNOWN and (row, name) in amounts)
             counts[name, known, may_hide] += 1
@@ -134,7 +143,7 @@ def without_options(
             if effect is Effect.SPREADS:
                 spreading = cause
             elif effect not in (Effect.NONE, Effect.DEFAULT, Effect.CONDITION):
-                excuses[keys[row]] = Excuse(cause, keys[row] not in beyond_expiry)
+                excuses[keys[row]] = Excuse(cause, is_expiry=keys[row] not in beyond_expiry)
     if spreading:
         excuses = dict.fromkeys(keys, Excuse(spreading))
     left_out = tuple(
@@ -190,13 +199,18 @@ def _resolve_outcomes(
     history: History, effects: dict[int, dict[str, Effect]], *, starts_empty: bool
 ) -> tuple[History, set[int]]:
     """Settle the calls that depend on whether their key existed. Return also those that stay unclear."""
-    conditions, defaults = dict[int, bool](), set[int]()
+    conditions: dict[int, bool] = {}  # for each conditional write, whether its key must exist
+    defaults: set[int] = set()  # the reads that returned their default, which may also be a stored value
     for row, call in iter_watched(history):
-        for name, value in call.options if history.outcome[row] == OK else ():
+        if history.outcome[row] != OK:
+            continue
+        for name, value in call.options:
             if effects[row][name] is Effect.CONDITION:
                 conditions[row] = _NEEDS_PRESENCE[name]
-            elif effects[row][name] is Effect.DEFAULT and history.values.code(value) == history.result[row]:
-                defaults |= set() if call.result else {row}  # a mapping shows which of the two it was
+            elif effects[row][name] is Effect.DEFAULT:
+                returns_default = history.values.code(value) == history.result[row]
+                if returns_default and not call.result:  # a watched dict records which of the two it was
+                    defaults.add(row)
     if not conditions and not defaults:
         return history, set()
     outcome, result = history.outcome.copy(), history.result.copy()
@@ -206,22 +220,29 @@ def _resolve_outcomes(
     changes_nothing = _mark_calls(history, lambda one: one.is_lookup)
     changes_nothing[[row for row, needs_presence in conditions.items() if needs_presence]] = True
     deletes = _mark_calls(history, lambda one: one.deletes_key)
-    masks = changes_nothing, _mark_calls(history, _adds), deletes
+    creates = _mark_calls(history, _adds)
     only_stores = deletes | _mark_calls(history, lambda one: _adds(one) or one.may_find_nothing)
     only_stores &= ~_mark_calls(history, lambda one: one.argument in (ArgumentKind.TEXT, ArgumentKind.AMOUNT))
     for key in {keys[row] for row in (*conditions, *defaults)}:
         rows = np.array(rows_by_key[key])
-        may_exist, may_be_absent = _find_presence(history, rows, *masks, starts_empty=starts_empty)
+        may_exist, may_be_absent = _find_presence(
+            history, rows, changes_nothing, creates, deletes, starts_empty=starts_empty
+        )
+        # all values that the key can have had, or None if they are unknown
         stored = set(history.argument[rows].tolist()) if starts_empty and only_stores[rows].all() else None
         for row, exists, is_absent in zip(rows.tolist(), may_exist, may_be_absent, strict=True):
             if row in conditions:
                 applies = exists == conditions[row]
                 is_contradicted = result[row] == history.values.code(not applies)  # by a Boolean result
-                is_unclear = (exists and is_absent) or is_contradicted
-                outcome[row], result[row] = INFO if is_unclear else OK if applies else FAIL, NIL
+                if (exists and is_absent) or is_contradicted:
+                    outcome[row] = INFO
+                else:
+                    outcome[row] = OK if applies else FAIL
+                result[row] = NIL
             elif row in defaults and is_absent:
                 is_ambiguous = exists and (stored is None or result[row] in stored)
-                outcome[row], result[row] = INFO if is_ambiguous else OK, NIL
+                outcome[row] = INFO if is_ambiguous else OK
+                result[row] = NIL
     returned = np.where(outcome == INFO, NEVER, history.returned)
     resolved = renumber_positions(replace(history, outcome=outcome, result=result, returned=returned))
     return resolved, {row for row in conditions if outcome[row] == INFO}
@@ -247,6 +268,7 @@ def _find_presence(
     latest = np.maximum.accumulate(np.concatenate([[-1], invoked[by_return]]))[completed]
 
     def may_come_last(chosen: Rows) -> npt.NDArray[np.bool_]:
+        """Mark the operations before which one of these writes, other than itself, may be the last."""
         begun = np.searchsorted(invoked[chosen], returned[rows])
         overwritten = np.searchsorted(np.sort(returned[chosen]), latest)
         is_possible: npt.NDArray[np.bool_] = begun - overwritten - np.isin(rows, chosen) > 0

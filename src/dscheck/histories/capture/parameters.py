@@ -16,9 +16,9 @@ from dscheck.specifications.meanings import may_mean
 
 _KEY_NAMES: Final = {"name", "names", "keys", "k", "path"}
 _VALUE_NAMES: Final = {
-    *("value", "val", "v", "item", "element", "data", "obj", "message", "payload", "x", "index", "priority"),
-    *("amount", "delta", "n", "by", "step", "count", "old", "new", "expected", "offset"),
-}
+    "value", "val", "v", "item", "element", "data", "obj", "message", "payload", "x", "index", "priority",
+    "amount", "delta", "n", "by", "step", "count", "old", "new", "expected", "offset",
+}  # fmt: skip
 _OPTION_NAMES: Final = {
     "timeout",
     "block",
@@ -71,16 +71,17 @@ class Parameters:
         names = [one.name for one in parameters if one.name not in ("self", "cls")]
         operands = [one for one in names if one in self._required or one not in _OPTION_NAMES | _CONDITIONS]
         first = next((name for name in self._positional if name in names), "")
-        may_be_key = self._is_keyed and first in _KEY_NAMES & self._required and len(operands) > takes_value
+        value_count = 1 if takes_value else 0
+        may_be_key = self._is_keyed and first in _KEY_NAMES & self._required and len(operands) > value_count
         self._key = first if may_be_key and "key" not in names else "key"
         values = [one for one in operands if one != self._key]
         if takes_value and values and self._required.isdisjoint(values) and _VALUE_NAMES.isdisjoint(values):
             self._required.add(values[0])  # a write has a value, whatever its name
-        self._skipped = int(self._positional[:1] in (["self"], ["cls"]))
+        self._skipped = 1 if self._positional[:1] in (["self"], ["cls"]) else 0
 
     def split(self, args: Sequence[Any], keywords: Mapping[str, Any]) -> SplitCall:
         """Assign the arguments of a call to their roles."""
-        names = [*self._positional, *[""] * len(args)]
+        names = [*self._positional, *[""] * len(args)]  # the extra arguments of `*args` have no name
         named = dict(zip(self._positional, args, strict=False)) | dict(keywords)
         order = sorted(keywords, key=lambda name: names.index(name) if name in names else len(names))
         pairs = [
@@ -100,10 +101,12 @@ class Parameters:
         ignored = tuple(name for name in options if self._is_ignored(name, named.get(name)))
         is_plain = arguments == list(range(len(values)))
         return SplitCall(
-            values[0] if len(values) == 1 else values or None,
-            named.get(self._key),
-            named.get("default") if self._is_read else None,
-            WatchedCall(() if is_plain else tuple(arguments), ignored, extras=self._list_extras(pairs)),
+            argument=values[0] if len(values) == 1 else values or None,
+            key=named.get(self._key),
+            default=named.get("default") if self._is_read else None,
+            details=WatchedCall(
+                () if is_plain else tuple(arguments), ignored, extras=self._list_extras(pairs)
+            ),
         )
 
     def _list_extras(self, pairs: Sequence[tuple[str, Any]]) -> tuple[str, ...]:

@@ -153,7 +153,8 @@ def record_calls(function: Callable[..., Any], settings: WatchSettings, name: st
     parameters = Parameters(function, name, settings.ignored)
     is_read = is_plain_read(name)
     not_found = list_not_found_types(name, settings.not_found) if is_read else ()
-    not_found += (settings.not_found or ()) if is_named_like_a_read(name) else ()
+    if settings.not_found and is_named_like_a_read(name):
+        not_found += settings.not_found
     takes_marker = isinstance(getattr(function, "__self__", None), Mapping) and name == "get"
 
     @contextmanager

@@ -36,7 +36,8 @@ def list_not_found_types(function: str, declared: ErrorTypes | None) -> ErrorTyp
     The IndexError of a function such as `pop` means an empty sequence; that of a lookup is a fault.
     """
     is_lookup = may_mean(function, lambda one: one.is_lookup)
-    return (*_NOT_FOUND, *(() if is_lookup else (IndexError,)), *(declared or ()))
+    built_in = _NOT_FOUND if is_lookup else (*_NOT_FOUND, IndexError)
+    return (*built_in, *(declared or ()))
 
 
 def may_mean_not_found(error: BaseException, key: Any) -> bool:

@@ -62,10 +62,12 @@ class WatchedCall:
         values = argument if count > 1 else (argument,)
         if not self.arguments or not isinstance(values, tuple) or len(values) < count:
             return argument  # a placeholder for values that a history cannot store
-        restored = [
-            one.value if isinstance(one, Option) else values[one] if isinstance(one, int) else key
-            for one in self.arguments
-        ]
+        restored = []
+        for one in self.arguments:
+            if isinstance(one, Option):
+                restored.append(one.value)
+            else:
+                restored.append(values[one] if isinstance(one, int) else key)
         return restored[0] if len(restored) == 1 else tuple(restored)
 
     def to_json(self) -> dict[str, Any]:

@@ -31,7 +31,7 @@ def to_json(value: Any) -> Any:
     if isinstance(value, bytes):
         return {"$bytes": value.hex()}
     if isinstance(value, float) and not math.isfinite(value):
-        return {"$float": "nan" if math.isnan(value) else "inf" if value > 0 else "-inf"}
+        return {"$float": str(float(value))}  # nan, inf or -inf
     if isinstance(value, Decimal | Fraction):
         return {"$decimal" if isinstance(value, Decimal) else "$ratio": str(value)}
     return value

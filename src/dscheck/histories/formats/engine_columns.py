@@ -122,7 +122,8 @@ def build_history(
         count_omission(lines - unparsed, "line", "from other loggers", ignored=True),
         count_omission(unparsed, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
     ]
-    history.hints.update({"partial": True} if unparsed else {})
+    if unparsed:
+        history.hints["partial"] = True
     return with_account(history, left_out=left_out, warn=bool(unparsed))
 
 

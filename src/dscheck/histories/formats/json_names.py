@@ -94,7 +94,8 @@ class FieldScanner:
             case b"[" if not self.operation:
                 self.in_list = True
             case b"{" | b"[":
-                self.operation += self._depth == 0
+                if self._depth == 0:
+                    self.operation += 1
                 self._depth += 1
                 self._expects_name = self._depth == 1
             case b"}" | b"]":

@@ -24,6 +24,11 @@ class LogEntry(NamedTuple):
     time: int | None
 
 
+class _FaultBoundary(NamedTuple):
+    position: int
+    entry: LogEntry
+
+
 def iter_log_entries(history: History) -> Iterator[LogEntry]:
     """Yield all events in order of position.
 
@@ -37,9 +42,8 @@ def iter_log_entries(history: History) -> Iterator[LogEntry]:
     pending: dict[int, int] = {}
     for index in np.argsort(positions).tolist():
         row, is_return = int(rows[index]), index >= len(history)
-        while boundaries and boundaries[0][0] <= positions[index]:
-            _, phase, number = boundaries.pop(0)
-            yield LogEntry(phase, number, None)
+        while boundaries and boundaries[0].position <= positions[index]:
+            yield boundaries.pop(0).entry
         if is_return:
             yield LogEntry(OUTCOMES[history.outcome[row]], row, _get_time(history.return_time, row))
             continue
@@ -49,16 +53,18 @@ def iter_log_entries(history: History) -> Iterator[LogEntry]:
         if history.outcome[row] == INFO:
             pending[process] = row
         yield LogEntry(INVOKE, row, time)
-    yield from (LogEntry(phase, number, None) for _, phase, number in boundaries)
+    yield from (boundary.entry for boundary in boundaries)
 
 
 def _get_time(times: np.ndarray | None, row: int) -> int | None:
     return None if times is None else int(times[row])
 
 
-def _list_fault_boundaries(events: tuple[Event, ...]) -> list[tuple[int, str, int]]:
-    """Return (position, phase, fault index) for each beginning and end of a fault, in order."""
-    begins = [(event.begin, number, BEGIN) for number, event in enumerate(events)]
-    ends = [(event.end, number, END) for number, event in enumerate(events) if event.end != NEVER]
-    ordered = sorted(begins + ends, key=lambda note: (note[0], note[1], note[2] == END))
-    return [(position, phase, number) for position, number, phase in ordered]
+def _list_fault_boundaries(events: tuple[Event, ...]) -> list[_FaultBoundary]:
+    """Return the beginnings and the ends of the faults, in order."""
+    boundaries = []
+    for number, event in enumerate(events):
+        boundaries.append(_FaultBoundary(event.begin, LogEntry(BEGIN, number, None)))
+        if event.end != NEVER:
+            boundaries.append(_FaultBoundary(event.end, LogEntry(END, number, None)))
+    return sorted(boundaries, key=lambda boundary: boundary.position)

@@ -69,7 +69,8 @@ def _match_returns(items: Sequence[Item], lines: Sequence[int]) -> dict[int, int
     by_process = all(item.process is not None for _, item in events)
     pending: defaultdict[Hashable, deque[int]] = defaultdict(deque)
     returns: dict[int, int] = {}
-    for index, item in sorted(events, key=lambda event: event[1].id is None or type(event[1]) is Return):
+    # The invocations with ids go first, so that their returns find them. The rest stay in order.
+    for index, item in sorted(events, key=_is_matched_in_order):
         if item.id is None and item.process is None:
             problem = f"the {type(item).__name__} has neither an id nor a process"
             raise HistoryError(problem, line=lines[index], fix="give one, to pair invocations with returns")
@@ -90,12 +91,18 @@ def _match_returns(items: Sequence[Item], lines: Sequence[int]) -> dict[int, int
     return returns
 
 
+def _is_matched_in_order(event: tuple[int, Invoke | Return]) -> bool:
+    _, item = event
+    return item.id is None or type(item) is Return
+
+
 def _check_reused_ids(items: Sequence[Item], lines: Sequence[int], returns: dict[int, int]) -> None:
     """Raise HistoryError if an id is used again while it is pending, since either call may have returned."""
     previous: dict[Hashable, int] = {}
     for index, item in enumerate(items):
         if isinstance(item, Invoke) and item.id is not None:
-            earlier = previous.get(caller := (str(item.process), str(item.id)))
+            caller = str(item.process), str(item.id)
+            earlier = previous.get(caller)
             if earlier is not None and not earlier < returns.get(earlier, index) < index:
                 problem = f"call {item.id} was already invoked on line {lines[earlier]:,}"
                 raise HistoryError(problem, line=lines[index], fix="give each attempt an id of its own")

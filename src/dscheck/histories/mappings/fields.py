@@ -21,7 +21,9 @@ FieldPath = tuple[Any, ...]
 _CONTAINERS: Final = frozenset((dict, list))
 _MAX_NESTED_FIELDS: Final = 64
 """An object with more names than this is one value, such as a table of balances."""
-_BOOLEANS: Final = {word: word[0] in "tT" for word in ("true", "True", "TRUE", "false", "False", "FALSE")}
+_BOOLEANS: Final = {
+    word: word.lower() == "true" for word in ("true", "True", "TRUE", "false", "False", "FALSE")
+}
 _TEXT: Final = "text"
 _MAX_FIELDS: Final = 500
 _MAX_DEPTH: Final = 8
@@ -148,13 +150,13 @@ class UnreadFields:
             records = [{_TEXT: record[_TEXT]} for record in records]
         elif is_logfmt:
             records = list(map(_drop_pairs_from_text, records))
-        for path, column in _iter_unread(records, self.usage, ()):
+        for path, list_cells in _iter_unread(records, self.usage, ()):
             if path not in self._parts and len(self._parts) >= _MAX_FIELDS:
                 self._dropped.add(path)
             elif path[0] in self._ignored:
                 self._parts[path] = {}
             else:
-                found = column()
+                found = list_cells()
                 self._parts.setdefault(path, {})[self._count] = Column.of_scalars(found) or Column.of(found)
         self._count += len(records)
 
@@ -235,7 +237,9 @@ def _merge_objects(value: Any) -> dict[Any, Any]:
         return {}
     merged: dict[Any, list[Any]] = {}
     for item in value:
-        for name, cell in item.items() if type(item) is dict else ():
+        if type(item) is not dict:
+            continue
+        for name, cell in item.items():
             merged.setdefault(name, []).append(cell)
     return {name: found[0] if len(found) == 1 else found for name, found in merged.items()}
 

@@ -49,13 +49,25 @@ from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.validation import validate
 
+Sources = Mapping[Path, Path | Sequence[Any]]
+"""The file or the records of each log, by its name."""
+Lines = npt.NDArray[np.int64]
+
+FORMAT: Final = "mapping"
+_BATCH_RECORDS: Final = 1 << 13
+_MAX_ERROR_WIDTH: Final = 300
+_ITEM_TYPES: Final = frozenset((Op, Invoke, Return))
+_TIME_ROLES: Final = ("invoked", "returned", "duration")
 _DEFAULTS: Final = {field.name: MISSING if field.default is ... else field.default for field in fields(Op)}
 _VALUE_ROLES: Final = ("argument", "result", "value")
 _ROLES_WITH_RECORDS: Final = (*_VALUE_ROLES, "key", "micro")
 
 
 class Items:
-    """A sequence of items that grows in batches."""
+    """The operations and events that a mapping has returned so far.
+
+    Operations are stored as columns by role, which takes far less memory than their objects.
+    """
 
     def __init__(self) -> None:
         self._parts: dict[str, list[Sequence[Any]]] = {role: [] for role in _DEFAULTS}
@@ -117,18 +129,8 @@ class Items:
 
 def _is_any_shared(items: list[Item]) -> bool:
     """Return whether the mapping has kept one of the items, perhaps to complete it at a later record."""
-    return max(map(sys.getrefcount, items)) > max(map(sys.getrefcount, [object()]))
-
-
-Sources = Mapping[Path, Path | Sequence[Any]]
-"""The file or the records of each log, by its name."""
-Lines = npt.NDArray[np.int64]
-
-FORMAT: Final = "mapping"
-_BATCH_RECORDS: Final = 1 << 13
-_MAX_ERROR_WIDTH: Final = 300
-_ITEM_TYPES: Final = frozenset((Op, Invoke, Return))
-_TIME_ROLES: Final = ("invoked", "returned", "duration")
+    unshared = max(map(sys.getrefcount, [object()]))  # the count of an object that only its list holds
+    return max(map(sys.getrefcount, items)) > unshared
 
 
 def read_mapped(mapping: MappingSource, sources: Sources, read_options: ReadOptions) -> History:
@@ -183,7 +185,9 @@ def _with_questions(history: History, questions: Sequence[str]) -> History:
     remedy = "answer it, and remove it from unanswered= in the mapping"
     causes = [f'the unanswered question "{question}"' for question in questions]
     suspects = tuple(Suspect(cause, remedy, None) for cause in causes)
-    omissions = [Omission(cause, 1, "a guess of the mapping", remedy, True) for cause in causes]
+    omissions = [
+        Omission(cause, 1, "a guess of the mapping", remedy, may_hide_violation=True) for cause in causes
+    ]
     return with_account(replace(history, suspects=history.suspects + suspects), left_out=omissions)
 
 
@@ -272,7 +276,8 @@ def _locate(error: BaseException, record: Any, file: str, line: int) -> HistoryE
     code = f"{frame.filename}, line {frame.lineno}, in {frame.name}: " if frame else ""
     text = shorten(traceback.format_exception_only(error)[-1].strip(), _MAX_ERROR_WIDTH)
     fix = None
-    if isinstance(error, KeyError) and isinstance(record, dict) and error.args[:1] not in zip(record):
+    missing = error.args[0] if error.args else None
+    if isinstance(error, KeyError) and isinstance(record, dict) and missing not in list(record):
         fields = shorten(", ".join(map(str, record)), _MAX_ERROR_WIDTH)
         fix = f"the record has {fields}; read a field that may be empty with get()"
     return HistoryError(code + text, file=file, line=line, fix=fix)
@@ -303,7 +308,9 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
         for question in (error, *getattr(error, "questions", ())):
             question.fix = _drop_table_advice(question.fix or "")
         raise
-    return history if is_timed else _without_times(history), item_lines
+    if not is_timed:
+        history = _without_times(history)
+    return history, item_lines
 
 
 def _drop_table_advice(fix: str) -> str | None:

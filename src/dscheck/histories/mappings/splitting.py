@@ -22,9 +22,13 @@ _BRACKETS: Final = reduce(lambda inner, _: rf"[\[{{](?:[^\[\]{{}}]++|{inner})*+[
 """Square or curly brackets, nested up to four deep."""
 _DURATION: Final = r"\d[\d.]*+ (?:[mnuµ]s|s)(?![^\s|,])"
 _WORD: Final = re.compile(
-    rf"""(?:([^\W\d][\w.@-]*+)=)?+(?:"((?:[^"\\]|\\.)*+)"|({_BRACKETS})(?![^\s,;:])[,;:]?"""
-    rf"""|([^\W\d][\w.:]*+)(\([^()]*+\)|{_BRACKETS})(?!\S)|\(([^\s()]++(?: [mnuµ]?s)?+)\)(?!\S)"""
-    rf"""|({_DATE}|{_DURATION}|[^\s|]++)|(?(1)|(?!)))"""
+    r"(?:([^\W\d][\w.@-]*+)=)?+(?:"  # name=
+    r'"((?:[^"\\]|\\.)*+)"'  # "quoted"
+    rf"|({_BRACKETS})(?![^\s,;:])[,;:]?"  # [bracketed]
+    rf"|([^\W\d][\w.:]*+)(\([^()]*+\)|{_BRACKETS})(?!\S)"  # callee(arguments)
+    r"|\(([^\s()]++(?: [mnuµ]?s)?+)\)(?!\S)"  # (parenthesised)
+    rf"|({_DATE}|{_DURATION}|[^\s|]++)"  # plain
+    r"|(?(1)|(?!)))"  # nothing, but only after a name
 )
 """An optional name, and then a quoted or bracketed word, a call, a word in parentheses, or a plain word."""
 RESULT_MARKS: Final = frozenset(("=>", "->", "<-", "<--", "returned"))

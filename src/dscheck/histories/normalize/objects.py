@@ -17,7 +17,9 @@ from dscheck.histories.normalize.other_lines import Vocabulary, drop_other_line,
 from dscheck.histories.normalize.report import Report
 
 _SAMPLE_OBJECTS: Final = 200
-_EDN_TOKEN: Final = re.compile(rb'"(?:[^"\\]++|\\.?)*+(")?|\\.|;.*+|([(\[{])|([)\]}])')
+_EDN_TOKEN: Final = re.compile(
+    rb'"(?:[^"\\]++|\\.?)*+(?P<end_quote>")?|\\.|;.*+|(?P<open>[(\[{])|(?P<close>[)\]}])'
+)
 """A string with its closing quote if it has one, a character, a comment, or an opening or closing bracket."""
 _PREFIX_GUESS: Final = Guess("line prefixes", "ignored")
 
@@ -78,20 +80,25 @@ class ObjectExtractor:
             begins_well = continues_line or chunk[0] in (self._opener, *b"{\n")
             may_pass = begins_well and not pending and not self._depth
             if may_pass and (count := count_object_lines(chunk, self._opener)) is not None:
-                passed = [*(passed[-1:] if count > 1 else passed), chunk]
+                if count > 1:
+                    del passed[:-1]
+                passed.append(chunk)
                 number += count
                 yield chunk
                 continue
-            if passed:
+            if passed:  # finish the last line that passed, and see whether it leaves an object open
                 end = chunk.find(b"\n") + 1 if continues_line else 0
                 yield chunk[:end]
                 self._track_nesting(b"".join([*passed, chunk[:end]]).rstrip().rpartition(b"\n")[2])
-                number, passed, chunk = number + continues_line, [], chunk[end:]
+                if continues_line:
+                    number += 1
+                passed, chunk = [], chunk[end:]
             if end := chunk.rfind(b"\n") + 1:
                 block, pending = b"".join([*pending, chunk[:end]]), []
                 yield rewrite_block(block, number, self._extract_line)
                 number += block.count(b"\n")
-            pending += filter(None, [chunk[end:]])
+            if rest := chunk[end:]:
+                pending.append(rest)
         yield rewrite_block(b"".join(pending), number, self._extract_line)
 
     @cached_property
@@ -113,9 +120,14 @@ class ObjectExtractor:
         if self._syntax is JSON:
             self._depth = int(bool(line) and not line.rstrip().endswith((b"}", b"]")))
             return
-        for token in _EDN_TOKEN.finditer(b'"' * self._is_in_string + line):
-            self._is_in_string = token[0].startswith(b'"') and not token[1]
-            self._depth = max(self._depth + bool(token[2]) - bool(token[3]), 0)
+        if self._is_in_string:
+            line = b'"' + line
+        for token in _EDN_TOKEN.finditer(line):
+            self._is_in_string = token[0].startswith(b'"') and not token["end_quote"]
+            if token["open"]:
+                self._depth += 1
+            elif token["close"] and self._depth:
+                self._depth -= 1
 
     def _strip_prefix(self, line: bytes, end: int, number: int) -> bytes:
         prefix = line[:end]

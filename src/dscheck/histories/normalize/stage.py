@@ -45,21 +45,28 @@ class Form(Enum):
     LOGFMT = auto()
 
 
+def compile_ignore_lines(pattern: str | None) -> re.Pattern[str] | None:
+    """Compile the option `ignore_lines`. Raises WrongOption if it is not a regular expression."""
+    try:
+        return None if pattern is None else re.compile(pattern)
+    except (re.error, TypeError, RecursionError, OverflowError) as error:
+        problem = f"{pattern!r} is not a regular expression: {error}"
+        raise WrongOption(problem, fix="correct {ignore_lines=}") from None
+
+
 class Stage:
     """The normalisation of the files of one history. Raises WrongOption for an invalid option."""
 
     def __init__(self, mapping: Mapping[str, str], encoding: str | None, ignore_lines: str | None) -> None:
         if encoding is not None:
             check_encoding(encoding)
-        try:
-            self._ignored = None if ignore_lines is None else re.compile(ignore_lines)
-        except (re.error, TypeError, RecursionError, OverflowError) as error:
-            problem = f"{ignore_lines!r} is not a regular expression: {error}"
-            raise WrongOption(problem, fix="correct {ignore_lines=}") from None  # noqa: RUF027
+        self._ignored = compile_ignore_lines(ignore_lines)
         self._mapping, self._encoding = mapping, encoding
         self._forms: dict[Path, Form] = {}
         self._passes: dict[Path, list[Report]] = {}
+        """A report for each time that a file was opened. Detecting its format reads only its start."""
         self._complete: dict[Path, Report] = {}
+        """The report of the last pass that reached the end of each file."""
         self._normalised: set[Path] = set()
 
     @contextmanager

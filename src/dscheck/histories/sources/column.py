@@ -23,6 +23,7 @@ Mask = npt.NDArray[np.bool_]
 _EXACT_TYPES: Final = {str, int, bytes, type(None)}
 """Cells of these types are equal only if they are the same."""
 _NO_INTEGER: Final = -(2**63)
+"""The engine's value for a cell that is not an integer."""
 
 
 class Column(Sequence[Any]):
@@ -84,6 +85,7 @@ class Column(Sequence[Any]):
             merged = cls.from_engine(*Cells.merge(encoded))
         else:
             merged = cls.of(chain.from_iterable(column.distinct for column in columns))
+        # `merged` has a row for each distinct cell of each column, so its codes translate the old ones
         starts = np.cumsum([0, *(len(column.distinct) for column in columns)])
         codes = [merged.codes[start + column.codes] for start, column in zip(starts, columns, strict=False)]
         return cls(np.concatenate([np.zeros(0, np.int32), *codes]), merged.distinct)
@@ -110,6 +112,7 @@ class Column(Sequence[Any]):
     @cached_property
     def first_rows(self) -> npt.NDArray[np.intp]:
         """The first row of each distinct cell."""
+        # codes are numbered by first occurrence, so their running maximum rises exactly at these rows
         return np.flatnonzero(np.diff(np.maximum.accumulate(self.codes), prepend=-1))
 
     @cached_property
@@ -135,6 +138,7 @@ class Column(Sequence[Any]):
         if 16 * len(codes) < len(self.distinct):  # a sample should not cost as much as the whole column
             few = Column.of(codes.tolist())
             return Column(few.codes, self._take_distinct(np.array(few.distinct, np.int32)))
+        # renumber the codes that remain, in the order of their first occurrence
         positions = np.arange(len(codes), dtype=np.int32)
         first = np.full(len(self.distinct), len(codes), np.int32)
         np.minimum.at(first, codes, positions)
@@ -146,7 +150,8 @@ class Column(Sequence[Any]):
     def replace(self, rows: Mask, cell: Any) -> Column:
         """Return a copy that has `cell` in the rows of a mask."""
         both = Column.concatenate([self.take(~rows), [cell]])
-        return both.take(np.where(rows, len(both) - 1, np.cumsum(~rows) - 1))
+        index_among_kept = np.cumsum(~rows) - 1
+        return both.take(np.where(rows, len(both) - 1, index_among_kept))
 
     def mark_type(self, cell_type: type) -> Mask:
         """Return a mask of the rows whose cell has exactly this type."""
@@ -221,7 +226,9 @@ def _format_scalar(cell: Any) -> str:
         return str(cell) if cell.bit_length() < 64 else "?"
     if type(cell) is float:
         return np.format_float_positional(cell, trim="0") if "e" in (text := repr(cell)) else text
-    return "" if cell is None else str(cell) if isinstance(cell, Decimal) else "?"
+    if cell is None:
+        return ""
+    return str(cell) if isinstance(cell, Decimal) else "?"
 
 
 def _make_key(cell: Any) -> Hashable:

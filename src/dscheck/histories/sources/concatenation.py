@@ -29,9 +29,9 @@ _LIST_FILES: Final = "list only the files of one history"
 
 
 def concatenate(parts: Sequence[Rows], mapping: Mapping[str, str]) -> tuple[Rows, dict[str, str]]:
-    """Return one table with packed lines, and its mapping. Without a process column, each file is a process.
+    """Return one table, with packed lines (see `locations`), and its mapping from roles to headers.
 
-    Raises HistoryError if the files do not fit together.
+    Without a process column, each file is a process. Raises HistoryError if the files do not fit together.
     """
     report = Report(parts[0].report.path)
     for part in parts:
@@ -54,7 +54,8 @@ def concatenate(parts: Sequence[Rows], mapping: Mapping[str, str]) -> tuple[Rows
         mapping["process"] = _FILE_COLUMN
         for table, part, name in zip(tables, parts, names, strict=True):
             table[_FILE_COLUMN] = Column.repeat(name, len(part.lines))
-    if not _list_shared(tables, mapping.get("process") or roles[0]["process"]):
+    shared_processes = _list_shared(tables, mapping.get("process") or roles[0]["process"])
+    if not shared_processes:
         for role in roles[0].keys() & {"call", "transaction"}:
             _qualify_shared_ids(tables, roles[0][role], names)
     elif not has_times:

@@ -64,9 +64,11 @@ def _load_table(
     schemas: dict[str, dict[str, str]] = {}
     references: dict[str, str] = {}
     for catalog, schema, bare_name, header, kind in database.execute(_COLUMNS_SQL[format]).fetchall():
-        reference = ".".join(map(_quote, (catalog, schema, bare_name)[format == "sqlite" :]))
+        parts = (schema, bare_name) if format == "sqlite" else (catalog, schema, bare_name)
+        reference = ".".join(map(_quote, parts))
         name = bare_name if schema == "main" else f"{schema}.{bare_name}"
-        name = name if references.setdefault(name, reference) == reference else reference
+        if references.get(name, reference) != reference:  # another table has this short name
+            name = reference
         references[name] = reference
         schemas.setdefault(name, {})[header] = kind
     name, headers = _choose_table(schemas, mapping, table)

@@ -66,7 +66,8 @@ def _parse_objects(text: str) -> Iterator[tuple[Object, int]]:
     """Yield each object with its offset. Raises ValueError for anything else."""
     offset = _skip_separators(text, 0)
     is_list = text.startswith("[", offset)
-    offset = _skip_separators(text, offset + is_list)
+    if is_list:
+        offset = _skip_separators(text, offset + 1)
     while offset < len(text) and not (is_list and text[offset] == "]"):
         item, end = DECODER.raw_decode(text, offset)
         if not isinstance(item, dict):

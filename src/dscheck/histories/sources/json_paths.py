@@ -21,12 +21,15 @@ def find_items(value: Any, path: str) -> tuple[list[Any], int]:
     while pending:
         value, path = pending.pop()
         if not path:
-            items += value if isinstance(value, list | tuple) else [] if value is None else [value]
+            if isinstance(value, list | tuple):
+                items += value
+            elif value is not None:
+                items.append(value)
         elif isinstance(value, list | tuple):
             pending += [(item, path) for item in reversed(value)]
         else:
             name = path if isinstance(value, dict) else ""
-            while name and name not in value:
+            while name and name not in value:  # find the longest prefix of the path that is a field
                 name = name.rpartition(".")[0]
             if name:
                 pending.append((value[name], path[len(name) + 1 :]))
@@ -52,7 +55,9 @@ def list_record_paths(value: Any) -> list[str]:
         deeper: dict[str, list[Any]] = defaultdict(list)
         for prefix, owners in level.items():
             for owner in owners[:_SAMPLE_ITEMS]:
-                for name, field in owner.items() if isinstance(owner, dict) else ():
+                if not isinstance(owner, dict):
+                    continue
+                for name, field in owner.items():
                     if isinstance(field, dict):
                         deeper[f"{prefix}{name}."].append(field)
                     elif isinstance(field, list) and field and isinstance(field[0], dict):

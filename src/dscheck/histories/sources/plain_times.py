@@ -55,18 +55,21 @@ def parse_plain_times(distinct: Cells, codes: npt.NDArray[np.int32]) -> PlainTim
     parsed = distinct.times()
     if parsed is None:
         return None
-    whole, billionths = (np.frombuffer(part, np.int64) for part in parsed[:2])
-    is_empty, sizes, decimals, has_zone = np.frombuffer(parsed[2], np.uint8).reshape(-1, 4).T
+    whole, billionths, forms = parsed
+    # the form of each distinct cell is four bytes
+    is_empty, sizes, decimals, has_zone = np.frombuffer(forms, np.uint8).reshape(-1, 4).T
     integer_digits = frozenset(np.flatnonzero(np.bincount(sizes[is_empty == 0])).tolist())
-    if 0 in integer_digits and len(integer_digits) > 1:
+    has_dates = 0 in integer_digits
+    if has_dates and len(integer_digits) > 1:
         return None
-    most = int(decimals.max(initial=0))
+    most_decimals = int(decimals.max(initial=0))
+    number_kind: Literal["decimal", "integer"] = "decimal" if most_decimals else "integer"
     return PlainTimes(
-        "date" if 0 in integer_digits else "decimal" if most else "integer",
-        (is_empty > 0)[codes],
-        whole[codes],
-        billionths[codes],
-        (has_zone > 0)[codes],
-        integer_digits,
-        most,
+        kind="date" if has_dates else number_kind,
+        is_empty=(is_empty > 0)[codes],
+        whole=np.frombuffer(whole, np.int64)[codes],
+        billionths=np.frombuffer(billionths, np.int64)[codes],
+        has_zone=(has_zone > 0)[codes],
+        integer_digits=integer_digits,
+        decimals=most_decimals,
     )

@@ -138,13 +138,16 @@ class RecordReader:
 
     def _split(self, block: bytes) -> Iterable[str]:
         self._report.check()
-        count = block.count(b"\n") + (not block.endswith(b"\n"))
+        count = block.count(b"\n")
+        if not block.endswith(b"\n"):
+            count += 1
         self._line_count += count
         text = block.decode(errors="replace")
         lines = text.splitlines(keepends=True)  # faster, but it also splits at other characters
         return lines if len(lines) == count else StringIO(text, newline="\n")
 
     def _parse(self, head: bytes) -> Iterator[Record]:
+        """Detect the format of a text from its first lines, and return its records."""
         self.format = "json"
         if _ARRAY.match(head):
             records = self._parse_document("".join(self._lines))
@@ -199,7 +202,8 @@ class RecordReader:
         record: Any = {}
         for number, line in lines:
             if (parsed := parse_strict(line)) is not None:
-                yield number, (record := parsed)
+                record = parsed
+                yield number, record
                 continue
             start = 0 if line[0] == "{" else self._find_object(line, number, record)
             if start is None:
@@ -256,22 +260,25 @@ class RecordReader:
         return values if self._options.records is None else self._iter_items(values, self._options.records)
 
     def _iter_items(self, values: Iterator[Record], path: str) -> Iterator[Record]:
-        first = list(islice(values, 1))
+        first_value: Any = None
         is_found, number, count = False, 0, 0
-        for line, value in chain(first, values):
+        for line, value in values:
             count += 1
+            if count == 1:
+                first_value = value
             items, lacking = find_items(value, path)
             is_found = is_found or bool(items) or not lacking
-            self._report.dropped[f"without {path}"] += bool(lacking)
+            if lacking:
+                self._report.dropped[f"without {path}"] += 1
             start = max(line, number + 1)
             yield from enumerate(items, start)
             number = start + len(items) - 1
         self._line_count = max(self._line_count, number)
-        if count == 1 and type(document := first[0][1]) is dict:
-            others = iter_fields(document, path)
+        if count == 1 and type(first_value) is dict:
+            others = iter_fields(first_value, path)
             self.other_fields = {name: one for name, one in others if not f"{path}.".startswith(f"{name}.")}
-        if first and not is_found:
-            paths = ", ".join(list_record_paths(first[0][1]))
+        if count and not is_found:
+            paths = ", ".join(list_record_paths(first_value))
             fix = f"the lists of objects are at {paths}" if paths else "omit records="
             raise HistoryError(f"the file has nothing at records={path!r}", fix=fix)
 

@@ -91,11 +91,14 @@ def find_header(lines: Iterable[str], mapping: Mapping[str, str]) -> Header | No
             names = _split_header(line, separator)
             if '":' not in line and is_header(names, mapping):
                 is_comment = bool(_COMMENT.match(line))
-                names[0] = names[0].lstrip("#/- ") if is_comment else names[0]  # NumPy comments its header
+                if is_comment:  # NumPy comments its header
+                    names[0] = names[0].lstrip("#/- ")
                 header = Header(index, separator, names, is_certain=True)
                 if not is_comment and any(separator in row for row in start[index + 1 : index + 4]):
                     return header
-                fallback = fallback if fallback and fallback.is_certain and is_comment else header
+                # it is a comment, or no rows follow it, so a better header may come later
+                if not (is_comment and fallback and fallback.is_certain):
+                    fallback = header
             elif not fallback and sum(map(bool, names)) > 1 and not _COMMENT.match(line):
                 fallback = Header(index, separator, names, is_certain=False)
     return fallback
@@ -184,6 +187,7 @@ class _ClassifiedRows:
 
 
 def _may_first_cell_be_alone(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
+    """Return whether a row with only its first cell filled may be an operation, rather than a footer."""
     roles = assign_roles(headers, mapping).columns
     return len(headers) < 3 or 0 in (roles.get("function"), roles.get("micro"))
 
@@ -194,12 +198,10 @@ def _classify_rows(headers: list[str], rows: Iterable[Row], mapping: Mapping[str
     may_be_alone = _may_first_cell_be_alone(headers, mapping)
     result, order = _ClassifiedRows(), None
     for number, row in rows:
-        if (
-            len(row) != width
-            or not row
-            or row[0][:2] == "# "
-            or not (row[1 % width] or any(row[1:]) or (may_be_alone and row[0]))
-        ):
+        is_data = bool(row) and len(row) == width and not row[0].startswith("# ")
+        if is_data and not row[-1]:  # a footer fills only its first cell
+            is_data = any(row) if may_be_alone else any(row[1:])
+        if not is_data:
             if any(map(str.strip, row)):
                 result.others.append((number, row))
         elif row[0] in first_cells and set(again := [cell.strip("\ufeff ") for cell in row]) == set(names):
@@ -226,21 +228,23 @@ def _drop_other_rows(
     vocabulary.add(headers, [column.distinct for column in table.columns], mapping)
     words = vocabulary.functions | vocabulary.operands
     first_cells = dict.fromkeys(table.columns[0].distinct if headers else ())
+    # a line that was cut off may end inside its first cell
     beginnings = {cell[:end] for cell in islice(first_cells, 1000) for end in range(1, min(len(cell), 40))}
     for number, row in others:
         filled = [cell.strip() for cell in row if cell.strip()]
         if not filled or _DECLARATION.fullmatch(",".join(row)):
             continue
         has_words = len(filled) > 1 and any(cell.lower() in words and not cell.isdigit() for cell in filled)
-        is_fragment = not _COMMENT.match(row[0]) and (
-            (has_words and len(filled) > 2 and len(row) == len(headers))
-            if number in title_lines
-            else has_words
-            or row[0] in first_cells
-            or row[0] in beginnings
-            or all(map(_BARE_VALUE.fullmatch, filled))
-            or len(filled) > max(len(headers) - 2, 2)
-        )
+        if _COMMENT.match(row[0]):
+            is_fragment = False
+        elif number in title_lines:  # above the header, only a whole row of an operation counts
+            is_fragment = has_words and len(filled) > 2 and len(row) == len(headers)
+        else:
+            begins_like_data = row[0] in first_cells or row[0] in beginnings
+            is_nearly_full = len(filled) > max(len(headers) - 2, 2)
+            is_fragment = (
+                has_words or begins_like_data or is_nearly_full or all(map(_BARE_VALUE.fullmatch, filled))
+            )
         if is_fragment and len(row) != len(headers):
             problem = f"the row has {plural(len(row), 'cell')}, but the header has {len(headers):,}"
             report.refuse(problem, line=number, fix=IGNORE_FIX)
@@ -282,7 +286,10 @@ def _split_at_bars(lines: Iterable[str], header: Header, header_line: str) -> It
     lines = iter(lines)
     start = list(islice(lines, 2))
     has_types = header.separator == "│" and [line[:1] for line in start] == ["│", "├"]  # as DuckDB prints
-    for number, line in islice(enumerate(chain(start, lines), header.offset + 2), has_types, None):
+    numbered = enumerate(chain(start, lines), header.offset + 2)
+    if has_types:
+        next(numbered)
+    for number, line in numbered:
         if not _RULE.fullmatch(line):
             yield number, _split_bar_line(line, header.separator, has_border=has_border)
 

@@ -1,4 +1,7 @@
-"""The rows of a table as records, whatever its columns mean."""
+"""The rows of a table as records, whatever its columns mean.
+
+The table may be binary, delimited text, a log in W3C's extended format, or columns of fixed width.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ Record = tuple[int, Any]
 SKIP_FIX: Final = "repair it, or skip such lines with {ignore_lines=REGEX}"
 _NAME: Final = re.compile(r"(?:[@$#]?[^\W\d][\w.@/%()\[\]:-]*+(?: [^\s\d=]\S*+){0,3}|#)?")
 """A plausible header: nothing, or a few words of which none begins with a digit."""
-REMARK: Final = re.compile(r"\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|Time: [\d.]+ ms.*|#(\s.*)?")
+_REMARK: Final = re.compile(r"\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|Time: [\d.]+ ms.*|#(\s.*)?")
 """A comment, or the footer of a database's shell."""
 _DIGIT: Final = re.compile(r"\d")
 
@@ -42,7 +45,7 @@ def load_binary_table(path: Path, head: bytes, table: str | None) -> Rows | None
 
 def iter_loaded_records(rows: Rows) -> Iterator[Record]:
     """Yield the cells of each row by header, without the empty ones."""
-    names = name_columns(rows.headers)
+    names = _name_columns(rows.headers)
     for line, cells in zip(rows.lines, zip(*rows.columns, strict=True), strict=True):
         pairs = zip(names, cells, strict=True)
         yield line, {name: cell for name, cell in pairs if cell is not None and cell != ""}
@@ -58,14 +61,16 @@ def detect_header(lines: Sequence[str]) -> Header | None:
     with suppress(HistoryError):  # the lines may end inside a quoted cell
         for _, row in split_rows(iter(lines), header):
             cells = [cell.strip() for cell in row]
-            if any(cells) and cells != names and not REMARK.fullmatch(cells[0]):
+            if any(cells) and cells != names and not _REMARK.fullmatch(cells[0]):
                 rows.append(cells)
     fitting = [row for row in rows if len(row) == len(names)]
+    # in a table most rows have the width of the header, and the titles do not far outnumber them
     if 2 * len(fitting) <= len(rows) or len(fitting) < header.offset - 10:
         return None
     columns = list(zip(names, zip(*fitting, strict=True), strict=True))
     if not all(map(_NAME.fullmatch, names)) or any(name and name in cells for name, cells in columns):
         return header if header.is_certain and not any("=" in name for name in names) else None
+    # a word above numbers shows that the first line is a header, and no data
     has_numbers = any(
         name and not _DIGIT.search(name) and any(map(_DIGIT.search, cells)) for name, cells in columns
     )
@@ -83,7 +88,7 @@ def iter_text_records(
     titles = [line for line in start[: header.offset] if line.strip(" \t\r\n,;") and not is_decoration(line)]
     report.dropped[NO_RECORD] += len(titles)
     headers = [name.strip() for name in header.names]
-    names, width = name_columns(headers), len(headers)
+    names, width = _name_columns(headers), len(headers)
     for line, row in split_rows(lines, header):
         cells = list(map(str.strip, row))
         if cells == headers:
@@ -94,14 +99,14 @@ def iter_text_records(
                 record = {name: cell for name, cell in record.items() if cell}
             if record:
                 yield line, record
-        elif any(cells) and REMARK.fullmatch(cells[0]):
+        elif any(cells) and _REMARK.fullmatch(cells[0]):
             report.dropped[NO_RECORD] += 1
         elif any(cells) and not is_decoration(cells[0]):
             problem = f"the row has {plural(len(cells), 'cell')}, but the header has {width}"
             raise HistoryError(problem, line=line, fix=SKIP_FIX)
 
 
-def name_columns(headers: Sequence[str]) -> list[str]:
+def _name_columns(headers: Sequence[str]) -> list[str]:
     """Return the headers. The last of several equal ones keeps its name; the others get their position."""
     stripped = [header.strip() for header in headers]
     last = {name: index for index, name in enumerate(stripped)}
@@ -128,7 +133,7 @@ def iter_w3c_records(lines: Iterable[str], report: Report) -> Iterator[Record]:
     names: list[str] = []
     for number, line in enumerate(lines, 1):
         if line.startswith(_FIELDS):  # a server names them again when it restarts
-            names = name_columns(line.split()[1:])
+            names = _name_columns(line.split()[1:])
         elif line.startswith("#"):
             report.dropped[NO_RECORD] += 1
         elif cells := _split_entry(line):
@@ -158,11 +163,13 @@ def iter_fixed_width_records(lines: Iterable[str], report: Report) -> Iterator[R
     rows = ((number, line.rstrip()) for number, line in enumerate(lines, 1) if line.strip())
     (_, header), (_, rule) = islice(rows, 2)
     starts = _find_starts(rule)
-    names = name_columns(_split_at(header, starts))
+    names = _name_columns(_split_at(header, starts))
     for number, line in rows:
-        if line in (header, rule):
-            report.dropped[REPEATED_HEADER] += line == header
-        elif REMARK.fullmatch(line):
+        if line == rule:
+            continue
+        if line == header:
+            report.dropped[REPEATED_HEADER] += 1
+        elif _REMARK.fullmatch(line):
             report.dropped[NO_RECORD] += 1
         elif cells := _split_at(line, starts):
             yield number, {name: cell for name, cell in zip(names, cells, strict=True) if cell}

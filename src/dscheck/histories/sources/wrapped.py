@@ -48,7 +48,9 @@ def unwrap_rows(rows: Rows, mapping: Mapping[str, str]) -> Rows:
     if paths and (len(rows.lines) == 1 or not has_function):
         problem = f"the operations are in several lists, at {', '.join(paths)}"
         raise HistoryError(problem, file=rows.report.path, fix=MAPPING_FIX)
-    for name, cells in [] if has_function else columns:
+    if has_function:
+        return rows
+    for name, cells in columns:
         if _is_history([_parse_text(cell) for cell in cells.distinct if type(cell) is str], mapping):
             problem = f"the operations are inside the text of {name}"
             raise HistoryError(problem, file=rows.report.path, fix=MAPPING_FIX)

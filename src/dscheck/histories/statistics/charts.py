@@ -96,10 +96,11 @@ class Chart:
         """Fill the area between two series, or below one."""
         for run in _find_runs(upper):
             above = self._to_coordinates(run, upper)
-            below = (
-                self._to_coordinates(run, lower) if lower else [(above[-1][0], _FLOOR), (above[0][0], _FLOOR)]
-            )
-            corners = above + (below[::-1] if lower else below)
+            if lower:
+                below = self._to_coordinates(run, lower)
+            else:
+                below = [(x, _FLOOR) for x, _ in (above[0], above[-1])]
+            corners = above + below[::-1]
             self.parts.append(f'<path class="{style}" d="{_format_path(corners)}Z"/>')
 
     def add_line(self, values: Points, style: str) -> None:
@@ -138,7 +139,8 @@ class Chart:
         points = [(self.x((index + 0.5) * width), self.y(values[index] or 0.0)) for index in run]
         if len(points) == 1:
             half = (self.x(width) - self.x(0)) / 2
-            points = [(points[0][0] - half, points[0][1]), (points[0][0] + half, points[0][1])]
+            [(x, y)] = points
+            points = [(x - half, y), (x + half, y)]
         return points
 
     def _render_axes(self, format_value: TickFormatter, format_time: TickFormatter) -> Iterator[str]:

@@ -1,8 +1,11 @@
 """Account for the columns of a table, or the fields of a log, that no operation was built from.
 
-A column whose data are tied to the operations may hide a violation, so it is a doubt. If it may change what
-an operation means, it may also explain one, so it is a `Suspect`. Where the column's possible role is known,
-the checker settles both questions by checking the history that this role would give.
+Most unused columns are harmless, such as a host name. But one may be the real outcome, a condition or a part
+of the key. Detectors therefore look for *ties*: patterns by which a column's cells depend on the operations.
+
+A tied column may hide a violation, so it becomes a doubt in the account. If it may change what an operation
+means, it may also explain a violation, so it becomes a `Suspect`. Where the column's possible role is known,
+the checker settles both questions by checking a *reading*: the history that this role would give.
 """
 
 from __future__ import annotations
@@ -25,7 +28,7 @@ from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import clocks, flags, parameters, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
-from dscheck.histories.unused_columns.sample import MIN_EPOCH, Sample, Sampler
+from dscheck.histories.unused_columns.sample import MAX_EPOCH_RATIO, MIN_EPOCH, Sample, Sampler
 from dscheck.histories.unused_columns.steps import Rows, StepSampler
 from dscheck.histories.unused_columns.ties import Tie
 from dscheck.histories.vocabulary import current_vocabulary
@@ -111,8 +114,10 @@ def _find_all_ties(
     settled: Collection[str],
 ) -> dict[str, list[Tie]]:
     order, first, last = _locate_rows(history, lines)
-    most = int((last - first).max()) + 1
-    alignments = [order[rows] for rows in (first, last, (first + last) // 2)[:most]]
+    # An operation may span several input rows, any of which may have the cell: try up to three of them.
+    most_rows = int((last - first).max()) + 1
+    positions = (first, last, (first + last) // 2)
+    alignments = [order[position] for position in positions[:most_rows]]
     sampler = Sampler(history)
     steps = None if history.micro is None else StepSampler(history, order, first, last)
     ties = {}
@@ -120,7 +125,8 @@ def _find_all_ties(
         column = Column.of(cells)
         samples = (sampler.take(column, column.codes[rows]) for rows in alignments)
         found = [tie for sample in samples for tie in _find_ties(header, sample)]
-        found += steps.find_key_part(header, column) if steps else ()
+        if steps:
+            found += steps.find_key_part(header, column)
         ties[header] = [tie for tie in found if tie.role not in settled]
     return ties
 
@@ -152,6 +158,7 @@ def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) 
     """Add the doubts, the readings that would clear them, and the suspects."""
     omissions, suspects = [], list(history.suspects)
     readings = history.other_readings or OtherReadings((), ())
+    # a tie marks operations by row, so it applies only to the readings that have the same rows
     aligned = [history, *(other for other in readings.histories if np.array_equal(other.line, history.line))]
     advise = _advise_mapping if noun == "field" else partial(_advise_table, history, _choose_interval(ties))
     for header, found in ties.items():
@@ -161,7 +168,9 @@ def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) 
             suspects += _build_suspects(history, tie, cause, advise(header, tie))
         if not (hiding := [tie for tie in found if tie.may_hide]):
             continue
-        omission = Omission(name, 1, f"not used, but {hiding[0].phrase}", advise(header, hiding[0]), True)
+        omission = Omission(
+            name, 1, f"not used, but {hiding[0].phrase}", advise(header, hiding[0]), may_hide_violation=True
+        )
         omissions.append(omission)
         clearing = [tie.cleared_by for tie in hiding if tie.cleared_by]
         if len(clearing) == len(hiding):
@@ -184,16 +193,19 @@ def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iter
 def _choose_interval(ties: Mapping[str, Sequence[Tie]]) -> tuple[str, ...]:
     """Return the columns that are most likely the start and the end: two dates, or the closest numbers."""
     examples = {header: tie.example for header in ties for tie in ties[header] if tie.role == "invoked"}
-    times = [(cell, header) for header, cell in examples.items()]
-    if len(dates := sorted((cell, header) for cell, header in times if isinstance(cell, str))) > 1:
-        return dates[0][1], dates[1][1]
-    numbers = sorted((cell, header) for cell, header in times if not isinstance(cell, str))
+    dates = sorted((cell, header) for header, cell in examples.items() if isinstance(cell, str))
+    if len(dates) > 1:
+        return tuple(header for _, header in dates[:2])
+    numbers = sorted((cell, header) for header, cell in examples.items() if not isinstance(cell, str))
     pairs = [
-        ((end - start) / (abs(end) or 1), one, other)
-        for (start, one), (end, other) in pairwise(numbers)
-        if end < MIN_EPOCH or end < 1.01 * start  # a latency is not a start
+        ((end - start) / (abs(end) or 1), (start_header, end_header))
+        for (start, start_header), (end, end_header) in pairwise(numbers)
+        if end < MIN_EPOCH or end < MAX_EPOCH_RATIO * start  # a latency is not the start of a Unix time
     ]
-    return min(pairs)[1:] if pairs else ()
+    if not pairs:
+        return ()
+    _relative_gap, headers = min(pairs)
+    return headers
 
 
 def _advise_mapping(header: str, tie: Tie) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from itertools import pairwise
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
@@ -16,9 +16,11 @@ from dscheck.histories.unused_columns.ties import Tie
 
 _DURATION: Final = re.compile(r"(pt)?([0-9.]+ ?([nuµμm]?s|m|h))+")
 _MANY_STEPS: Final = 8
+"""A size or a latency may rise fewer times in a row by chance."""
 
 
 def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """In a history without times, find dates, Unix times, or numbers that advance like a clock."""
     if sample.history.ordered_in_time or len(sample.cells) < 2:
         return
     rises, falls = _count_steps(sample)
@@ -27,11 +29,14 @@ def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
         is_unsorted = falls > rises or (falls > 0 and (sample.has_dates or sample.has_epoch_times))
         affected = np.ones(len(sample.history), np.bool_) if is_unsorted else None
         first = sample.filled[0].cell
-        yield Tie(phrase=phrase, role="invoked", example=sample.numbers.get(first, first), affected=affected)
+        yield Tie(phrase=phrase, role="invoked", example=sample.sort_key(first), affected=affected)
 
 
 def find_real_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
-    """Find times that vary, although all operations begin or end together: at the bound of a query, say."""
+    """Find times that vary, although the times in use make all operations begin, or end, together.
+
+    Then the wrong column was taken as the time: for example, a bound of the query that exported the log.
+    """
     history = sample.history
     if topic is Topic.MEASURE or len(sample.cells) < 2 or not (sample.has_dates or sample.has_epoch_times):
         return
@@ -42,7 +47,7 @@ def find_real_time(sample: Sample, topic: Topic) -> Iterator[Tie]:
         yield Tie(
             phrase="holds times that vary, while all operations overlap",
             role="invoked",
-            example=sample.numbers.get(first, first),
+            example=sample.sort_key(first),
         )
 
 
@@ -61,7 +66,7 @@ def find_other_order(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 
 def _describe_time(sample: Sample, topic: Topic, rises: int, falls: int) -> str:
-    """Return why the column may be a time, or "". A latency alone is none: it orders no operations."""
+    """Return why the column may be a time, or "". A latency does not count, since it orders no operations."""
     if sample.has_dates and topic is not Topic.MEASURE:
         return "holds dates or times"
     if sample.numbers and (topic is Topic.TIME or (sample.has_epoch_times and not is_row_number(sample))):
@@ -81,14 +86,14 @@ def _runs_like_a_clock(sample: Sample, rises: int, falls: int) -> bool:
         return False
     if not rises and not falls:  # a constant of each process, unless each has only one operation
         return len({row.call.process for row in sample.filled}) == len(sample.filled)
-    return 10 * min(rises, falls) <= max(rises, falls)
+    return 10 * min(rises, falls) <= max(rises, falls)  # nearly all steps go in one direction
 
 
 def _count_steps(sample: Sample) -> tuple[int, int]:
     """Count how often the cell rises, and how often it falls, from one operation of a process to its next."""
     rises = falls = 0
     for rows in group_rows(sample.filled, lambda row: row.call.process):
-        cells: list[Any] = [sample.numbers.get(row.cell, row.cell) for row in rows]
+        cells = [sample.sort_key(row.cell) for row in rows]
         rises += sum(before < after for before, after in pairwise(cells))
         falls += sum(before > after for before, after in pairwise(cells))
     return rises, falls

@@ -1,7 +1,8 @@
-"""What a header suggests. It decides only where the data fit both a tied and a harmless column.
+"""Guess from its header what an unused column is about.
 
-A size that is logged for writes looks exactly like a time to live, and in five rows a random flag often
-looks like the outcome.
+The cells alone cannot always distinguish a harmless column from one that matters: a size that is logged for
+writes looks exactly like a time to live, and in five rows a random flag often looks like the outcome. In such
+cases the detectors go by the column's `Topic`.
 """
 
 from __future__ import annotations
@@ -10,7 +11,8 @@ import re
 from enum import Enum, auto
 from typing import Final
 
-from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
+from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, list_words
+from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.unused_columns.sample import Sample, group_rows, is_default
 
 
@@ -31,57 +33,55 @@ class Topic(Enum):
     PRESENCE = auto()
     """Whether a read found something."""
     PARAMETER = auto()
+    """A condition, an amount or a lifetime."""
 
     @property
     def is_descriptive(self) -> bool:
+        """Whether such a column only describes an operation, and cannot change its meaning."""
         return self in (Topic.CONTEXT, Topic.PLACE, Topic.MEASURE, Topic.TIME)
 
 
-def _split(words: str) -> frozenset[str]:
-    return frozenset(words.split())
-
-
-_PARAMETERS: Final = _split(
+_PARAMETERS: Final = split_words(
     "if expected expect prev previous old cond condition precondition nx xx ttl lease expire expires expiry"
     " expiration exptime age delta affected applied"
 )
-_VERSIONS: Final = _split("version ver revision rev etag generation lsn zxid fence fencing modified")
-_SOFTWARE: Final = _split("http api app client server service sdk protocol tls schema build")
-_SCOPES: Final = _split(
+_VERSIONS: Final = split_words("version ver revision rev etag generation lsn zxid fence fencing modified")
+_SOFTWARE: Final = split_words("http api app client server service sdk protocol tls schema build")
+_SCOPES: Final = split_words(
     "tenant customer bucket namespace ns keyspace table db database collection topic queue org"
     " env environment"
 )
-_DIGESTS: Final = _split("checksum crc hash digest md sha")
-_PRESENCE: Final = _split("found hit miss exists present")
-_TIMES: Final = _split(
+_DIGESTS: Final = split_words("checksum crc hash digest md sha")
+_PRESENCE: Final = split_words("found hit miss exists present")
+_TIMES: Final = split_words(
     "time timestamp ts t at date datetime asctime clock start started begin end ended finished logged"
 )
-_UNITS: Final = _split("ms us ns s sec sent received")
-_FINE_UNITS: Final = _split("us ns usec nsec micros nanos")
-_LATENCIES: Final = _split("latency lat duration dur elapsed took rtt ttfb wait pause connect")
-_PLACES: Final = _split(
+_UNITS: Final = split_words("ms us ns s sec sent received")
+_FINE_UNITS: Final = split_words("us ns usec nsec micros nanos")
+_LATENCIES: Final = split_words("latency lat duration dur elapsed took rtt ttfb wait pause connect")
+_PLACES: Final = split_words(
     "host hostname node server pod container instance machine replica peer upstream backend leader"
     " coordinator region zone az dc datacenter rack ip addr address port remote served"
     " pid process thread tid goroutine worker client conn connection"
 )
-_CONTEXTS: Final = _split(
+_CONTEXTS: Final = split_words(
     "level lvl levelname levelno severity log logger category caller file filename line lineno func module"
     " class source src component service svc app application build sdk api driver library"
     " cluster shard session user trace traceid traceparent span spanid request req rid correlation uuid"
     " agent ua useragent http method verb url uri path route endpoint protocol proto scheme transport"
     " encoding codec referer cipher browser os country facility"
 )
-_FLAGS: Final = _split(
+_FLAGS: Final = split_words(
     "sampled sample sampling traced tls ssl https secure encrypted compressed gzip debug canary cache cached"
     " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
     " alive resumed pipelined verbose warmup http ipv"
 )
-_TEXTS: Final = _split("msg message text note comment description detail details event template")
-_FILLERS: Final = _UNITS | _split("id ids name no num number count total in out is by enabled")
+_TEXTS: Final = split_words("msg message text note comment description detail details event template")
+_FILLERS: Final = _UNITS | split_words("id ids name no num number count total in out is by enabled")
 """Words that say nothing on their own."""
 
 _MAX_MEASURED: Final = 10**9
-_LEVELS: Final = _split("trace debug info information notice warn warning")
+_LEVELS: Final = split_words("trace debug info information notice warn warning")
 _SELF_EXPLANATORY: Final = re.compile(
     r"([0-9]{1,3}\.){3}[0-9]{1,3}(:[0-9]+)?"  # an address
     r"|[\w/.-]+\.[a-z]{1,5}:[0-9]+"  # a caller, or a host and its port
@@ -92,12 +92,13 @@ _SELF_EXPLANATORY: Final = re.compile(
 
 def guess_topic(header: str, sample: Sample) -> Topic:
     """Return what the header suggests, if the cells have the form of such a column."""
-    words = [word.lower() for word in re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", header)]
+    words = list_words(header)
     if header.rpartition(".")[2].isdigit():  # a position in a list or a line of text
         words = []
     named = {word for word in words if word not in _FILLERS} or set(words)
     if named & _PARAMETERS:
         return Topic.PARAMETER
+    # the last word names the thing: `server_version` is a version
     last = next((word for word in reversed(words) if word in named), "")
     if sample.is_boolean and last in _FLAGS:
         return Topic.CONTEXT
@@ -117,6 +118,7 @@ def guess_topic(header: str, sample: Sample) -> Topic:
 
 
 def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
+    """Return the descriptive topic that the words of a header suggest, or else UNKNOWN."""
     if all(any(map(str.isdigit, cell)) for cell in sample.cells):
         if words & MEASURE_WORDS or (words & _FINE_UNITS and _are_measured(sample)):
             return Topic.MEASURE
@@ -143,7 +145,7 @@ def _is_determined_by_value(sample: Sample) -> bool:
 
 
 def _are_measured(sample: Sample) -> bool:
-    """Return whether the cells are short durations that nobody would choose: they vary, and are not round."""
+    """Return whether the cells are measured durations, not settings: they are short, varied and not round."""
     numbers = sample.numbers.values()
     is_irregular = len(numbers) > 1 and any(number % 10 for number in numbers)
     return is_irregular and sample.history.ordered_in_time and max(numbers) < _MAX_MEASURED

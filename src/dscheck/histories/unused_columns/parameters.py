@@ -10,7 +10,6 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.histories.unused_columns.flags import select_successful_reads
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.redundancy import extract_template
 from dscheck.histories.unused_columns.sample import (
@@ -34,7 +33,9 @@ from dscheck.specifications.functions import ArgumentKind
 
 _QUERY_PARAMETER: Final = re.compile(r"[?&]([a-z][\w-]*)(?:=([^&\s]*))?")
 _SEVERAL: Final = 5
+"""This many rows make a pattern, and a column of options has at most this many distinct cells."""
 _UNLIKELY: Final = 0.2
+"""Fewer rows make a pattern if the chance of a coincidence is below this."""
 _VARIED: Final = 3
 """With fewer distinct numbers, a count of retries could fit as the amount by coincidence."""
 
@@ -84,7 +85,9 @@ def find_parameter(sample: Sample, topic: Topic) -> Iterator[Tie]:
     is_empty_elsewhere = all(row.call.function in functions for row in sample.filled)
     unset = {""} if is_empty_elsewhere else set(filter(is_default, collect_cells(sample.rows)))
     only_constrains = is_revision(sample, topic) and not any(map(_lacks_amount, rows))
-    phrase = ("is filled only" if is_empty_elsewhere else "is set only") if is_selective else "is set"
+    phrase = "is set"
+    if is_selective:
+        phrase = "is filled only" if is_empty_elsewhere else "is set only"
     yield Tie(
         phrase=f"{phrase} for {format_functions(rows)}",
         affected=None if only_constrains else ~sample.mark(unset),
@@ -99,6 +102,7 @@ def find_options_in_text(sample: Sample, topic: Topic) -> Iterator[Tie]:
         if not topic.is_descriptive and all(row.call.key in row.cell.split()[1:] for row in rows):
             forms = {_list_keywords(row) for row in rows}
             of_reads = max((len(_list_keywords(row)) for row in sample.reads), default=0)
+            # the writes differ in their keywords, or have several where reads have only the command
             has_options |= len(forms) > 1 or (of_reads == 1 and len(min(forms)) > 1)
         if has_options:
             affected = sample.history.calls(rows[0].call.function)
@@ -106,9 +110,8 @@ def find_options_in_text(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 
 def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
-    """Find a column that varies among the writes, but has one cell on all reads: an unusual default."""
-    witnesses = select_successful_reads(sample)
-    usual = collect_cells(witnesses)
+    """Find a column that varies among the writes, but has one cell on all reads, which may be its default."""
+    usual = collect_cells(sample.hits)
     if topic.is_descriptive or sample.is_boolean or len(usual) != 1 or all(map(is_default, usual)):
         return
     groups = group_by_case(row for row in sample.rows if not row.call.is_read or row.call.is_negative)
@@ -117,7 +120,9 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     phrase = f"varies only for {format_functions(varied)}"
     unusual = ~sample.mark(usual)
-    is_evident = len(witnesses) >= _SEVERAL or _estimate_agreement(sample, usual, len(witnesses)) < _UNLIKELY
+    is_evident = (
+        len(sample.hits) >= _SEVERAL or _estimate_agreement(sample, usual, len(sample.hits)) < _UNLIKELY
+    )
     if is_revision(sample, topic):
         yield Tie(phrase=phrase)
     elif is_evident or topic is Topic.PARAMETER:
@@ -150,8 +155,9 @@ def find_default(sample: Sample, topic: Topic) -> Iterator[Tie]:
         return
     rows = np.zeros(len(history), np.bool_)
     for cell, row in echoes.items():
-        written = np.isin(history.key, history.key[history.argument == history.result[row]])
-        rows |= sample.mark({cell}) & (history.result == history.result[row]) & ~written
+        default = history.result[row]
+        is_written_to_key = np.isin(history.key, history.key[history.argument == default])
+        rows |= sample.mark({cell}) & (history.result == default) & ~is_written_to_key
     if rows.any():
         phrase = "may be what a read returns if it finds nothing"
         yield Tie(phrase=phrase, may_hide=False, excused_by=partial(empty_results, rows))

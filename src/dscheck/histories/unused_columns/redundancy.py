@@ -6,6 +6,8 @@ import re
 from operator import attrgetter
 from typing import Final
 
+import numpy as np
+
 from dscheck.histories.unused_columns.sample import Row, Sample, group_by_case, is_default
 
 _WORD: Final = re.compile(r"[^\W_]+")
@@ -26,13 +28,14 @@ def is_row_number(sample: Sample) -> bool:
         return True
     if len({numbers[row.cell] - row.call.row for row in rows}) == 1:
         return True
-    processes = sample.history.process[: sample.leading[-1].call.row + 1][:10_000]
-    offsets = {
-        numbers[row.cell] - int((processes[: row.call.row] == processes[row.call.row]).sum())
-        for row in sample.leading[:100]
-        if row.call.row < len(processes)
-    }
-    return offsets in ({0}, {1})
+    # Compare the first cells with the number of earlier operations of their process. Counting is quadratic.
+    processes = sample.history.process[:10_000]
+    offsets = set()
+    for call, cell in sample.leading[:100]:
+        if call.row < len(processes):
+            earlier = np.count_nonzero(processes[: call.row] == processes[call.row])
+            offsets.add(numbers[cell] - int(earlier))
+    return offsets in ({0}, {1})  # they count from 0, or from 1
 
 
 def _is_copy(sample: Sample) -> bool:
@@ -50,6 +53,7 @@ def _is_size(sample: Sample) -> bool:
     functions = {function for function, _ in overheads}
     if len(overheads) > len(functions):
         return False
+    # with one row for each function, any numbers would fit some constants
     return len(rows) > len(functions) + 1 or not any(overhead for _, overhead in overheads)
 
 

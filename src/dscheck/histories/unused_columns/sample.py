@@ -25,7 +25,7 @@ from dscheck.specifications.meanings import meanings
 _LEADING_ROWS: Final = 600
 _ROWS_OF_SOME_KEYS: Final = 600
 _RARE_ROWS: Final = 50
-"""So many rows are added for each function, and for the cells that the other rows lack."""
+"""This many rows are added for each function, and for the cells that the other rows lack."""
 _MAX_FUNCTIONS: Final = 20
 _MAX_TEXT: Final = 200
 
@@ -39,6 +39,9 @@ _DATE_OR_CLOCK: Final = re.compile(
 )
 """More lenient than the table reader, since a mapping can parse any form."""
 MIN_EPOCH: Final = 10**9
+"""A smaller number is no Unix time: in seconds, this is the year 2001."""
+MAX_EPOCH_RATIO: Final = 1.01
+"""The Unix times of one history differ by less than this factor, which is about half a year."""
 _NUMBER: Final = re.compile(r"([+-]?[0-9]{1,30}(?:[.,][0-9]{1,30})?(?:e[+-]?[0-9]{1,2})?) ?(?:[nuµμm]?s)?")
 
 
@@ -72,7 +75,9 @@ def normalise(cell: Any) -> str:
 
 
 def parse_boolean(cell: str) -> bool | None:
-    return True if cell in _TRUE else False if cell in _FALSE else None
+    if cell in _TRUE:
+        return True
+    return False if cell in _FALSE else None
 
 
 def parse_number(cell: str) -> float | None:
@@ -104,7 +109,11 @@ def collect_cells(rows: Iterable[Row]) -> set[str]:
 
 
 class Sampler:
-    """Chooses the operations of one history that are examined, and decodes each once for all columns."""
+    """Chooses the operations of one history that are examined, and decodes each once for all columns.
+
+    Every sample has the first operations of the history, of a few keys, and of each function. For each
+    column, some operations are added whose cells none of those has.
+    """
 
     def __init__(self, history: History) -> None:
         self.history = history
@@ -121,7 +130,7 @@ class Sampler:
         self._common = np.unique(np.concatenate([self._gapless, *of_each_function]))
 
     def take(self, column: Column, codes: Codes) -> Sample:
-        """Sample a column, in which the history's operations have the cells with these codes."""
+        """Sample a column. `codes` has, for each operation, the index of its cell in `column.distinct`."""
         is_seen = np.zeros(len(column.distinct), np.bool_)
         is_seen[codes[self._common]] = True
         rare = self._successful[~is_seen[codes[self._successful]]][:_RARE_ROWS]
@@ -201,25 +210,39 @@ class Sample:
         return numbers
 
     @cached_property
+    def hits(self) -> list[Row]:
+        """The reads that returned a real value, rather than nothing or a placeholder that was never written.
+
+        They certainly succeeded, so their cells show what the column says about a success.
+        """
+        written = {row.call.value for row in self.writes} - {""}
+        return [row for row in self.reads if not is_default(row.call.value) or row.call.value in written]
+
+    @cached_property
     def is_boolean(self) -> bool:
         return all(parse_boolean(cell) is not None for cell in self.cells)
 
     @cached_property
     def has_dates(self) -> bool:
-        return 2 * sum(bool(_DATE_OR_CLOCK.search(cell)) for cell in self.cells) > len(self.cells)
+        """Whether most cells have a date or a time of day."""
+        return sum(1 for cell in self.cells if _DATE_OR_CLOCK.search(cell)) > len(self.cells) / 2
 
     @cached_property
     def has_epoch_times(self) -> bool:
         """Whether the cells are large numbers that lie close together."""
         numbers = [number for number in self.numbers.values() if number > 0]
-        return bool(numbers) and min(numbers) >= MIN_EPOCH and max(numbers) < 1.01 * min(numbers)
+        return bool(numbers) and min(numbers) >= MIN_EPOCH and max(numbers) < MAX_EPOCH_RATIO * min(numbers)
+
+    def sort_key(self, cell: str) -> Any:
+        """Return the cell's number if the column is numeric, and else its text."""
+        return self.numbers.get(cell, cell)
 
     def iter_falls(self) -> Iterator[Row]:
         """Yield the rows with a smaller cell than the row before, although they began after it had ended."""
         invoked, returned = self.history.invoked, self.history.returned
         for last, row in pairwise(self.filled):
-            cells: list[Any] = [self.numbers.get(cell, cell) for cell in (last.cell, row.cell)]
-            if cells[1] < cells[0] and returned[last.call.row] < invoked[row.call.row]:
+            is_smaller = self.sort_key(row.cell) < self.sort_key(last.cell)
+            if is_smaller and returned[last.call.row] < invoked[row.call.row]:
                 yield row
 
     def mark(self, cells: Collection[str]) -> Mask:
@@ -227,3 +250,7 @@ class Sample:
         is_chosen = np.zeros(len(self.column.distinct), np.bool_)
         is_chosen[[code for code, text in self._texts.items() if text in cells]] = True
         return is_chosen[self.codes]
+
+    def mark_alike(self, rows: Sequence[Row]) -> Mask:
+        """Return a mask of all operations that have one of these rows' cells, and one of their functions."""
+        return self.mark(collect_cells(rows)) & self.history.calls(*{row.call.function for row in rows})

@@ -1,4 +1,7 @@
-"""The steps of transactions as single operations, since a column may qualify the key of each step."""
+"""Detect unused columns that are a part of the keys in transactions, such as the name of a table.
+
+The detector of key parts works on single operations, so it is given a history with one for each step.
+"""
 
 from __future__ import annotations
 
@@ -30,11 +33,12 @@ class StepSampler:
         micro = history.micro
         assert micro is not None
         sizes = np.diff(micro.offsets)
-        owners = np.repeat(np.arange(len(history)), sizes)
+        owners = micro.owners()
         self._order, self._first, self._last = order, first[owners], last[owners]
         self._index = np.arange(len(owners)) - micro.offsets[owners]
+        """The position of each step in its transaction."""
         self._markers = (last - first + 1 - sizes)[owners]
-        """For each step, how many rows of its transaction are no steps."""
+        """For each step, how many rows of its transaction are markers, such as begin and commit."""
         is_read = np.isin(micro.kind, (READ, SCAN))
         self._steps = replace(
             select_rows(replace(history, micro=None), owners),
@@ -48,9 +52,11 @@ class StepSampler:
 
     def find_key_part(self, header: str, column: Column) -> Iterator[Tie]:
         """Find a column that may divide the keys of the steps, such as the name of a table."""
+        # Find the input row of each step. A single marker is a begin if the first row has no cell.
         begins_empty = column.mark_empty()[self._order[self._first]]
         has_begin = (self._markers >= _BEGIN_AND_COMMIT) | ((self._markers > 0) & begins_empty)
-        rows = self._order[np.minimum(self._first + has_begin + self._index, self._last)]
+        first_step = np.where(has_begin, self._first + 1, self._first)
+        rows = self._order[np.minimum(first_step + self._index, self._last)]
         sample = self._sampler.take(column, column.codes[rows])
         if not sample.cells or is_redundant(sample):
             return

@@ -19,9 +19,9 @@ Reading = Callable[[History], History]
 """Turns a history into the one that results if the column has some role."""
 
 CONCLUSIVE: Final = 1e-4
-"""A pattern that is less likely to be a coincidence counts under every header."""
+"""If the chance that a pattern is a coincidence is below this, it is a tie whatever the header says."""
 SUGGESTIVE: Final = 0.05
-"""A pattern that is less likely to be a coincidence counts unless the header is descriptive."""
+"""Below this chance, a pattern is a tie unless the header suggests a harmless column."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,12 +35,13 @@ class Tie:
     statuses: str = ""
     """The value of the option `outcomes` under which the column is the outcome."""
     may_hide: bool = True
+    """Whether ignoring the column may hide a violation."""
     cleared_by: Reading | None = None
     """The column hides nothing if the history also passes under this reading."""
     excused_by: Reading | None = None
     """The column explains a violation if this reading has none."""
     affected: Mask | None = None
-    """The operations whose meaning it may change in an unknown way, which excuses their keys."""
+    """The operations whose meaning it may change in an unknown way. A violation on their keys is in doubt."""
 
 
 def format_functions(rows: Iterable[Row]) -> str:
@@ -59,12 +60,14 @@ def estimate_chance(hits: int, expected: float, trials: int) -> float:
 
 
 def fail_operations(rows: Mask, history: History) -> History:
+    """The reading in which these operations failed, unless their outcome is unknown."""
     return replace(
         history, outcome=np.where(rows & (history.outcome != INFO), np.uint8(FAIL), history.outcome)
     )
 
 
 def forget_outcomes(rows: Mask, history: History) -> History:
+    """The reading in which the outcome of these operations is unknown, unless they failed."""
     rows = rows & (history.outcome != FAIL)
     return replace(
         history,
@@ -75,18 +78,23 @@ def forget_outcomes(rows: Mask, history: History) -> History:
 
 
 def empty_results(rows: Mask, history: History) -> History:
+    """The reading in which these reads found nothing."""
     return replace(history, result=np.where(rows, NIL, history.result))
 
 
 def set_amounts(rows: Mask, column: Column, codes: Codes, history: History) -> History:
+    """The reading in which the column's integers are the arguments of these operations."""
     is_integer, integers = column.distinct_integers()
-    rows = rows & is_integer[codes] & (np.abs(integers[codes]) < 2**60)
+    rows = (
+        rows & is_integer[codes] & (np.abs(integers[codes]) < 2**60)
+    )  # such an integer is its own value code
     return replace(history, argument=np.where(rows, integers[codes], history.argument))
 
 
 def split_keys(column: Column, codes: Codes, history: History) -> History:
     """Give each combination of a key and a cell its own key, written as cell/key."""
     keys, key_numbers = np.unique(history.key, return_inverse=True)
+    # each pair of a cell and a key is packed into one integer
     pairs, numbers = np.unique(codes.astype(np.int64) * len(keys) + key_numbers, return_inverse=True)
     values = history.values
     names = (

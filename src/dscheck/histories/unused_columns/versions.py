@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -26,9 +26,18 @@ _MOST: Final = 0.75
 """A pattern may have exceptions: concurrent operations, and the very bugs that the column would show."""
 _NEARLY_ALL: Final = 0.9
 _SEVERAL: Final = 4
+"""This many observations make a pattern."""
 _MANY: Final = 20
+"""This many make a pattern even under a header that suggests a harmless column."""
 _WINDOW: Final = 4
 """A previous value is looked for among this many writes to each side."""
+
+
+class _Trial(NamedTuple):
+    """One test of a pattern, which predicts that the cell is among the candidates."""
+
+    cell: str
+    candidates: set[str]
 
 
 def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
@@ -42,7 +51,10 @@ def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 
 def is_revision(sample: Sample, topic: Topic) -> bool:
-    """Return whether the column only numbers the writes. It then adds constraints, but lifts none."""
+    """Return whether the column only numbers the writes.
+
+    Such numbers do not change what an operation does. They may reveal a violation, but cannot explain one.
+    """
     if topic is not Topic.UNKNOWN:
         return topic is Topic.VERSION
     if _is_followed_by_reads(sample):
@@ -58,6 +70,7 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if not _varies_within_a_key(sample) or (topic is not Topic.SCOPE and not _may_be_scope(sample, topic)):
         return
     trials = _pair_reads_with_writers(sample)
+    # if the column is a part of the key, a read has the same cell as the write of its value
     crossings = sum(cell not in writers for cell, writers in trials)
     if topic is not Topic.SCOPE and crossings > max(_SEVERAL, (1 - _MOST) * len(trials)):
         return  # the history would not pass with such keys either
@@ -85,11 +98,13 @@ def find_repeated_values(sample: Sample, topic: Topic) -> Iterator[Tie]:
                 later = writes[index + 1 : index + _WINDOW]
                 concurrent = [other for other in later if invoked[other.call.row] < returned[row.call.row]]
                 neighbours = writes[max(0, index - _WINDOW) : index] + concurrent
-                trials.append((row.cell, {other.call.value for other in neighbours}))
-    if topic is Topic.PARAMETER:
-        limit = 1.0
+                trials.append(_Trial(row.cell, {other.call.value for other in neighbours}))
+    if topic.is_descriptive:
+        limit = CONCLUSIVE
+    elif sample.numbers and topic is not Topic.PARAMETER:  # small numbers often match by chance
+        limit = SUGGESTIVE
     else:
-        limit = CONCLUSIVE if topic.is_descriptive else SUGGESTIVE if sample.numbers else 1.0
+        limit = 1.0
     if _estimate_coincidence(trials, sample) < limit:
         phrase = "repeats the values of other writes"
         yield Tie(phrase=phrase, affected=None if is_revision(sample, topic) else ~sample.mark({""}))
@@ -106,7 +121,10 @@ def find_repeated_keys(sample: Sample, topic: Topic) -> Iterator[Tie]:
 
 
 def _outweighs_header(sample: Sample, topic: Topic) -> bool:
-    """Return whether cells that reads repeat are versions, although a trace id may travel with a value."""
+    """Return whether the evidence for a version is strong enough for this header.
+
+    A trace id or a time that is stored with a value is repeated by reads too, so such headers need more.
+    """
     if topic is Topic.TIME:
         return len(_pair_writes(sample)) >= _SEVERAL or any(row.call.is_read for row in sample.iter_falls())
     return not topic.is_descriptive or _count_rises(sample) >= _MANY
@@ -132,7 +150,10 @@ def _is_follower(row: Row) -> bool:
 
 
 def _pair_writes(sample: Sample) -> list[tuple[Row, Row]]:
-    """Return the consecutive writes of each key. Those that keep the value may also keep the version."""
+    """Return the pairs of consecutive writes of each key.
+
+    A write that keeps the value may also keep the version, so such pairs count only if there are no others.
+    """
     writes = (row for row in sample.gapless if row.cell and not _is_follower(row))
     pairs = [pair for rows in group_rows(writes, lambda row: row.call.key) for pair in pairwise(rows)]
     return [(one, other) for one, other in pairs if one.call.value != other.call.value] or pairs
@@ -152,6 +173,7 @@ def _count_rises(sample: Sample) -> int:
 
 
 def _is_followed_by_reads(sample: Sample) -> bool:
+    """Return whether most writes give their key a cell that it never had, and reads repeat those cells."""
     pairs = _pair_writes(sample)
     changes = sum(one.cell != other.cell for one, other in pairs)
     if not changes or changes < (_NEARLY_ALL if len(pairs) > _MANY else _MOST) * len(pairs):
@@ -163,7 +185,11 @@ def _is_followed_by_reads(sample: Sample) -> bool:
 
 
 def _are_repeated(rows: Sequence[Row], *, by_key: bool) -> bool:
-    """Return whether most reads have the cell of a write of their key, or else of exactly one write."""
+    """Return whether most reads have the cell of a write.
+
+    With `by_key`, it must be a write of their key. Otherwise any write counts, as with a revision of the
+    whole store, but then nearly all writes must have distinct cells.
+    """
     written = Counter((row.call.key if by_key else "", row.cell) for row in rows if not _is_follower(row))
     if not by_key and len(written) < _NEARLY_ALL * written.total():
         return False
@@ -191,17 +217,17 @@ def _is_interleaved(sample: Sample) -> bool:
     return changes > 2 * len(collect_cells(sample.leading))
 
 
-def _pair_reads_with_writers(sample: Sample) -> list[tuple[str, set[str]]]:
+def _pair_reads_with_writers(sample: Sample) -> list[_Trial]:
     """Return the cell of each read, and the cells of the writes of its result."""
     writers = defaultdict(set)
     for row in sample.writes:
         writers[row.call.key, row.call.value].add(row.cell)
     reads = (row for row in sample.reads if row.call.value and (row.call.key, row.call.value) in writers)
-    return [(row.cell, writers[row.call.key, row.call.value]) for row in reads]
+    return [_Trial(row.cell, writers[row.call.key, row.call.value]) for row in reads]
 
 
-def _estimate_coincidence(trials: Sequence[tuple[str, Collection[str]]], sample: Sample) -> float:
-    """Return how likely shuffled cells would be among their candidates as often; 1 unless most are."""
+def _estimate_coincidence(trials: Sequence[_Trial], sample: Sample) -> float:
+    """Return the chance that as many trials would pass with shuffled cells; 1 unless most of them pass."""
     hits = sum(cell in candidates for cell, candidates in trials)
     if not hits or hits < _MOST * len(trials):
         return 1.0

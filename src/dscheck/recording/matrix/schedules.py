@@ -317,7 +317,7 @@ SCHEDULES: Final = (
 
 
 def is_serializable(execution: Execution, initial_rows: Mapping[int, int]) -> bool:
-    """Return whether some serial order gives the same reads, the same row counts and the same final table."""
+    """Return whether a serial order of the committed transactions gives the same results and final table."""
     return any(_explains(order, execution, initial_rows) for order in permutations(execution.committed))
 
 

@@ -58,7 +58,7 @@ class Switch:
             os.set_blocking(source, False)
             events.register(source, select.EPOLLIN)
         while True:
-            timeout = max(self._delayed[0][0] - monotonic(), 0.0) if self._delayed else None
+            timeout = max(self._next_due() - monotonic(), 0.0) if self._delayed else None
             for ready, _ in events.poll(timeout):
                 if ready in self._hosts:
                     self._forward(ready)
@@ -67,9 +67,14 @@ class Switch:
                     print(self._affected, flush=True)
                 else:
                     return
-            while self._delayed and self._delayed[0][0] <= monotonic():
+            while self._delayed and self._next_due() <= monotonic():
                 _, target, packet = heappop(self._delayed)
                 self._deliver(target, packet)
+
+    def _next_due(self) -> float:
+        """Return the time at which the first delayed packet is due."""
+        due, _, _ = self._delayed[0]
+        return due
 
     def _forward(self, device: int) -> None:
         """Forward all pending packets of one host."""

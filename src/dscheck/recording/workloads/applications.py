@@ -71,10 +71,13 @@ class Payments(Workload):
             _read_total(client, account)
             return
         payment = client.random.randrange(4)
-        with client.call("pay", (payment, amount := 10 + payment), key=account) as call:
+        amount = 10 + payment
+        with client.call("pay", (payment, amount), key=account) as call:
             rows = run("SELECT receipt FROM @.payments WHERE account = ? AND payment = ?", account, payment)
-            call.result = rows[0][0] if rows else client.next()
-            if not rows:
+            if rows:
+                [call.result] = rows[0]
+            else:
+                call.result = client.next()
                 run("INSERT INTO @.payments VALUES (?, ?, ?, ?)", account, payment, amount, call.result)
 
     def finish(self, client: Client) -> None:
@@ -131,7 +134,7 @@ class RateLimiter(Workload):
             call.result = tokens >= _UNITS_PER_TOKEN
             client.session.run_qualified(
                 "UPDATE @.buckets SET tokens = ?, moment = ? WHERE id = ?",
-                tokens - _UNITS_PER_TOKEN * call.result,
+                tokens - _UNITS_PER_TOKEN if call.result else tokens,
                 now,
                 key,
             )

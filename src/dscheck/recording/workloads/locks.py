@@ -10,6 +10,8 @@ from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads.workload import Client, Workload, summarize_error
 
+_FREE, _HELD = 0, 1
+
 
 class Lock(Workload):
     """Clients take the lock if it is free. Under weak isolation, two can take it at once."""
@@ -23,7 +25,7 @@ class Lock(Workload):
         if client.memory:
             [(key, token)] = client.memory.items()
             with client.call("release", token, key=key) as call:
-                call.result = self._compare_and_set(client, key, (1, token), (0, token))
+                call.result = self._compare_and_set(client, key, (_HELD, token), (_FREE, token))
             client.memory.clear()
             return
         key = self.key(client, uses=20)
@@ -39,9 +41,8 @@ class Lock(Workload):
         """Return the fencing token, or False if the lock is held."""
         with client.call("acquire", key=key) as call:
             [[last_token]] = client.session.run_qualified("SELECT token FROM @.locks WHERE id = ?", key)
-            call.result = (
-                self._compare_and_set(client, key, (0, last_token), (1, last_token + 1)) and last_token + 1
-            )
+            is_acquired = self._compare_and_set(client, key, (_FREE, last_token), (_HELD, last_token + 1))
+            call.result = last_token + 1 if is_acquired else False
         result: int = call.result
         return result
 

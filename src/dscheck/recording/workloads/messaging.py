@@ -67,9 +67,11 @@ class Outbox(Queue):
 
     def take(self, session: Session) -> int | None:
         rows = session.run_qualified("SELECT id FROM @.outbox WHERE sent = 0 ORDER BY id LIMIT 1")
-        for (message,) in rows:
-            session.run_qualified("UPDATE @.outbox SET sent = 1 WHERE id = ?", message)
-        return rows[0][0] if rows else None
+        if not rows:
+            return None
+        [[message]] = rows
+        session.run_qualified("UPDATE @.outbox SET sent = 1 WHERE id = ?", message)
+        return int(message)
 
 
 class Log(Workload):

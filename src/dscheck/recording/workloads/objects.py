@@ -123,11 +123,8 @@ class SortedSet(Workload):
     header: ClassVar = {"datatype": "sorted-set"}
 
     def act(self, client: Client) -> None:
-        board, member, run = (
-            self.key(client, uses=20),
-            client.random.choice("abcd"),
-            client.session.run_qualified,
-        )
+        board, member = self.key(client, uses=20), client.random.choice("abcd")
+        run = client.session.run_qualified
         match client.random.choices(["zincrby", "zrange", "zrem"], [6, 3, 1]):
             case ["zrange"]:
                 _read_board(client, board)

@@ -7,7 +7,7 @@ from typing import Final
 from dscheck.histories.capture.recorder import Transaction
 from dscheck.recording.workloads.workload import Client, Workload
 
-KEYS_PER_TRANSACTION: Final = 16
+_KEYS_PER_TRANSACTION: Final = 16
 
 
 class RegisterTransactions(Workload):
@@ -15,10 +15,17 @@ class RegisterTransactions(Workload):
 
     def finish(self, client: Client) -> None:
         """Read every register."""
-        for keys in self._resume_keys(client, KEYS_PER_TRANSACTION):
+        for keys in self._resume_keys(client, _KEYS_PER_TRANSACTION):
             with client.transaction(only_reads=True) as transaction:
                 for key in keys:
                     transaction.read(key, client.session.read(key))
+
+
+def _write_register(client: Client, transaction: Transaction, key: int) -> None:
+    """Write a new, unique value."""
+    value = client.next()
+    transaction.write(key, value)
+    client.session.write(key, value)
 
 
 class Registers(RegisterTransactions):
@@ -32,9 +39,7 @@ class Registers(RegisterTransactions):
                 if is_read:
                     transaction.read(key, client.session.read(key))
                 else:
-                    value = client.next()
-                    transaction.write(key, value)
-                    client.session.write(key, value)
+                    _write_register(client, transaction, key)
 
 
 class LostUpdate(RegisterTransactions):
@@ -52,28 +57,25 @@ class WriteSkew(RegisterTransactions):
     """A transaction reads two registers, and writes one if both are unset. Write skew sets both."""
 
     def act(self, client: Client) -> None:
-        first = self.key(client, uses=4) // 2 * 2
+        first = self.key(client, uses=4) // 2 * 2  # a pair begins at an even key
         target = client.random.randrange(2)
         with client.transaction() as transaction:
             values = [client.session.read(first + index) for index in (0, 1)]
             for index in (0, 1):
                 transaction.read(first + index, values[index])
             if values == [None, None]:
-                value = client.next()
-                transaction.write(first + target, value)
-                client.session.write(first + target, value)
+                _write_register(client, transaction, first + target)
 
 
 class LongFork(RegisterTransactions):
     """Detects a long fork: one reader sees only the first write, and another sees only the second."""
 
     def act(self, client: Client) -> None:
-        first, role = self.key(client, uses=4) // 2 * 2, client.random.randrange(4)
+        first = self.key(client, uses=4) // 2 * 2  # a pair begins at an even key
+        role = client.random.randrange(4)  # 0 and 1 write that register of the pair; 2 and 3 read both
         with client.transaction(only_reads=role >= 2) as transaction:
             if role < 2:
-                value = client.next()
-                transaction.write(first + role, value)
-                client.session.write(first + role, value)
+                _write_register(client, transaction, first + role)
             else:
                 for key in (first, first + 1):
                     transaction.read(key, client.session.read(key))
@@ -104,7 +106,7 @@ class Append(Workload):
 
     def finish(self, client: Client) -> None:
         """Read every list."""
-        for keys in self._resume_keys(client, KEYS_PER_TRANSACTION):
+        for keys in self._resume_keys(client, _KEYS_PER_TRANSACTION):
             with client.transaction(only_reads=True) as transaction:
                 for key in keys:
                     transaction.read(key, _read_list(client, key))
@@ -137,7 +139,7 @@ class Phantom(Workload):
 
     def finish(self, client: Client) -> None:
         """Read every seat."""
-        for groups in self._resume_keys(client, KEYS_PER_TRANSACTION):
+        for groups in self._resume_keys(client, _KEYS_PER_TRANSACTION):
             with client.transaction(only_reads=True) as transaction:
                 seats = range(groups.start * _SEATS_PER_GROUP, groups.stop * _SEATS_PER_GROUP)
                 _query_seats(client, transaction, seats)

@@ -55,7 +55,9 @@ def recognises(head: bytes, path: Path) -> int:
     while records < _RECORDS_TO_DETECT and offset < len(head) and head[offset] in _WORDS_PER_RECORD:
         offset += 1 + 8 * _WORDS_PER_RECORD[head[offset]]
         records += 1
-    return 95 if records == _RECORDS_TO_DETECT or offset >= len(head) else 70 if records > 1 else 0
+    if records == _RECORDS_TO_DETECT or offset >= len(head):
+        return 95
+    return 70 if records > 1 else 0
 
 
 def read(path: Path) -> History:
@@ -94,7 +96,7 @@ def _detach_hash_reads(history: History) -> History:
 def _follows_own_write(micro: MicroOperations) -> npt.NDArray[np.bool_]:
     """Return a mask of the steps that follow a write to the same key in the same transaction."""
     index = np.arange(len(micro.key))
-    owner = np.repeat(np.arange(len(micro.offsets) - 1), np.diff(micro.offsets))
+    owner = micro.owners()
     order = np.lexsort((index, micro.key, owner))
     same = (owner[order][1:] == owner[order][:-1]) & (micro.key[order][1:] == micro.key[order][:-1])
     begins = np.concatenate([[0], np.flatnonzero(~same) + 1])

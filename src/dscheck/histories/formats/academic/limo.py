@@ -43,7 +43,9 @@ _CALL: Final = re.compile(rb"^[^\S\n]*+\[\d+\]\s*call\s", re.MULTILINE)
 
 def recognises(head: bytes, path: Path) -> int:
     """Score the file by its header or its first calls."""
-    return 95 if _OBJECT.search(head) else 60 if _CALL.search(head) else 0
+    if _OBJECT.search(head):
+        return 95
+    return 60 if _CALL.search(head) else 0
 
 
 def read(path: Path) -> History:

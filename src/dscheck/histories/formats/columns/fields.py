@@ -73,6 +73,7 @@ class Field:
 
     @cached_property
     def _frequent_words(self) -> Column:
+        """The words of the most frequent cells and of messages, with `_OTHER` in place of all the rest."""
         counts = np.bincount(self.cells.codes)
         repeated = np.flatnonzero(counts > 1)
         frequent = repeated[np.argsort(-counts[repeated], kind="stable")[:_MAX_EXAMINED]]
@@ -91,9 +92,12 @@ class Field:
     @cached_property
     def non_integers(self) -> list[Any]:
         """The other distinct cells."""
-        codes = np.flatnonzero(~self.integers[0]).tolist()
+        is_integer, _ = self.integers
+        codes = np.flatnonzero(~is_integer).tolist()
         distinct = self.cells.distinct
-        return list(map((distinct if len(codes) < _MAX_EXAMINED else list(distinct)).__getitem__, codes))
+        if len(codes) >= _MAX_EXAMINED:
+            distinct = list(distinct)  # decoding all at once is faster
+        return list(map(distinct.__getitem__, codes))
 
     def with_cells(self, cells: Sequence[Any]) -> Field:
         return replace(self, cells=Column.of(cells))
@@ -119,7 +123,7 @@ class Field:
 
 
 def _to_word(cell: Any) -> str:
-    return "" if is_empty(cell) or cell != cell else normalise_word(cell)
+    return "" if is_empty(cell) or cell != cell else normalise_word(cell)  # NaN differs from itself
 
 
 def _is_same(cell: Any, other: Any) -> bool:
@@ -138,6 +142,7 @@ def group_rows(*keys: npt.NDArray[Any]) -> tuple[npt.NDArray[np.int32], Rows]:
     Return the number of each row, and the first row of each number.
     """
     count = len(keys[0])
+    # Pack the keys into one integer below `size`, and renumber whenever that range grows too sparse.
     combined, size = np.zeros(count, np.int64), 1
     for key in keys:
         width = int(key.max(initial=0)) + 1

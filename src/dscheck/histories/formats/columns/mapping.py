@@ -11,6 +11,7 @@ from dscheck._compat import aliases
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 
+_NAME_WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 ROLES: Final[dict[str, tuple[str, ...]]] = {
     "process": (
         "process",
@@ -327,7 +328,12 @@ def is_history(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
 
 def split_header(header: str) -> set[str]:
     """Split a header into lower-case words: `httpStatus` and `http_status` give the same."""
-    return {word.lower() for word in re.findall("[A-Z]?[a-z]+|[A-Z]+(?![a-z])", header)}
+    return set(list_words(header))
+
+
+def list_words(name: str) -> list[str]:
+    """Return the words of a name such as `startTime` or `HTTP_code`, in order and in lower case."""
+    return [word.lower() for word in _NAME_WORD.findall(name)]
 
 
 def _is_typo(word: str, name: str) -> bool:

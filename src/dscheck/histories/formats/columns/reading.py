@@ -189,7 +189,9 @@ def _iter_omissions(schema: Schema, operations: Operations, history: History) ->
         remedy = f"name the columns: {format_option('columns', 'process=...,invoked=...,returned=...')}"
         if schema.table.is_exact:
             remedy = "give each operation a process or times"
-        yield Omission("the order of the rows", 1, "no column is the process or a time", remedy, True)
+        yield Omission(
+            "the order of the rows", 1, "no column is the process or a time", remedy, may_hide_violation=True
+        )
 
 
 def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
@@ -210,24 +212,22 @@ def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
         yield from table.clock.iter_warnings()
 
 
-aliases.names(__name__, {"history_of": "read_table"})
-
-
 def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, str] | None) -> History:
-    """Build the history. Raises HistoryError if the table is invalid."""
+    """Build a history from the rows of one or more files. Raises HistoryError if the table is invalid."""
     mapping = parse_mapping(columns)
     if len(parts) == 1:
-        return _build_history(parts[0], parts[0].report.path, format, mapping)
+        return _read_merged_rows(parts[0], parts[0].report.path, format, mapping)
     paths = [part.report.path for part in parts]
     names = strip_units(mapping, [header for part in parts for header in part.headers])
     with unpack_errors(paths), _locate_questions(paths):
         rows, merged = concatenate(parts, names)
+        # the merged columns keep the units that the user gave, as in `invoked=start:ms`
         mapping = merged | {
             role: merged[role] + mapping[role].removeprefix(name)
             for role, name in names.items()
             if role in merged
         }
-        history = _build_history(rows, find_common_folder(paths), format, mapping)
+        history = _read_merged_rows(rows, find_common_folder(paths), format, mapping)
         validate(history)
         roles = assign_roles(rows.headers, mapping).columns
         if history.ordered_in_time and not roles.keys() & {"time", "invoked", "returned"}:
@@ -249,12 +249,16 @@ def _locate_questions(paths: Sequence[Path]) -> Iterator[None]:
         raise
 
 
-def _build_history(rows: Rows, path: Path, format: str, mapping: Mapping[str, str]) -> History:
+def _read_merged_rows(rows: Rows, path: Path, format: str, mapping: Mapping[str, str]) -> History:
     history = read_table(Table.from_columns(path, format, rows.headers, rows.columns, rows.lines, mapping))
     history = with_initial_fields(history, rows.report.documents)
-    history.hints.update({"partial": True} if rows.truncated_rows else {})
+    if rows.truncated_rows:
+        history.hints["partial"] = True
     truncated = count_omission(rows.truncated_rows, "row", "the last one is incomplete")
     unchosen = [omission for omission in rows.report.left_out if omission.ignored]  # the other tables
     others = [omission for omission in list_omissions(rows.report) if omission not in unchosen]
     history = with_account(history, guesses=rows.report.guesses, left_out=[truncated, *others])
     return with_account(history, left_out=unchosen, warn=False)
+
+
+aliases.names(__name__, {"history_of": "read_table"})

@@ -105,6 +105,16 @@ class Table:
         """The column of each role."""
         return {role: self.all_fields[index] for role, index in self.roles.columns.items()}
 
+    @property
+    def argument_field(self) -> Field | None:
+        """The column of the arguments: their own, or else the one that they share with the results."""
+        return self.fields.get("argument") or self.fields.get("value")
+
+    @property
+    def result_field(self) -> Field | None:
+        """The column of the results: their own, or else the one that they share with the arguments."""
+        return self.fields.get("result") or self.fields.get("value")
+
     @cached_property
     def error_fields(self) -> list[Field]:
         """The columns of errors, of which there may be several."""
@@ -139,8 +149,8 @@ class Table:
     def is_written_by_dscheck(self) -> bool:
         """Whether it has the columns of dscheck's own CSV output, whose cells need no heuristics."""
         headers = tuple(self.roles.headers)
-        is_exact = "outcome" in headers and "value" not in headers
-        return self.format == "csv" and headers[:2] == ("process", "function") and is_exact
+        has_own_roles = "outcome" in headers and "value" not in headers
+        return self.format == "csv" and headers[:2] == ("process", "function") and has_own_roles
 
     def has(self, *roles: str) -> bool:
         """Return whether each of the roles has a column."""

@@ -139,7 +139,9 @@ def _suspect_missing_clients(requests: Sequence[Request]) -> tuple[Suspect, ...]
 
 def _split_range_read(request: Request, keys: Sequence[str]) -> Iterator[tuple[Request, list[Micro]]]:
     """Yield the reads of single keys that a read of a range implies, as if by concurrent clients."""
-    for read in request.steps if not may_write(request) else ():
+    if may_write(request):
+        return
+    for read in request.steps:
         if isinstance(read, Range) and read.end and not (read.revision or read.keys_only):
             entries = read.entries or {}
             last = max(entries) if 0 < read.limit <= len(entries) else None

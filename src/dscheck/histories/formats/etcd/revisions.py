@@ -32,6 +32,18 @@ class _Stored(NamedTuple):
 _Store = dict[str, _Stored]
 
 
+class _Node(NamedTuple):
+    """A state of the search."""
+
+    revision: int
+    """The revision to create next."""
+    explained: int
+    """How many of the revisions that responses name have been created."""
+    store: _Store
+    used: frozenset[int]
+    """The indices of the unanswered requests that have created a revision."""
+
+
 def find_mismatch(requests: Sequence[Request]) -> Mismatch | None:
     """Return a response that the revisions do not explain, or None if they explain all."""
     answered = [request for request in requests if request.is_answered and request.has_keys]
@@ -48,7 +60,8 @@ def may_write(request: Request) -> bool:
 
 def _find_inversion(answered: Sequence[Request]) -> Mismatch | None:
     """Find a request with an older revision than one that returned before it was called."""
-    by_end, returned, newest = sorted(answered, key=lambda request: request.end), 0, None
+    by_end = sorted(answered, key=lambda request: request.end)
+    returned, newest = 0, None
     for request in sorted(answered, key=lambda request: request.start):
         while by_end[returned].end < request.start:
             if newest is None or by_end[returned].revision > newest.revision:
@@ -73,10 +86,11 @@ class _Replay:
                 self._past_reads[past].append(request)
         self._earliest: dict[int, Request] = {}
         """For each revision in a response, the first request to return that one or a later one."""
-        first = None
+        later: list[Request] = []
         for revision in sorted(self._by_revision, reverse=True):
-            candidates = [*self._by_revision[revision], *([first] if first else [])]
-            first = self._earliest[revision] = min(candidates, key=lambda request: request.end)
+            first = min(self._by_revision[revision] + later, key=lambda request: request.end)
+            self._earliest[revision] = first
+            later = [first]
         self._seen_writes = {
             entry.modified: (key, entry.value)
             for request in answered
@@ -86,23 +100,27 @@ class _Replay:
         }
         """The key and value that reads show for a revision."""
         self._dated_writes = {write for revision, write in self._seen_writes.items() if revision}
-        self._furthest: tuple[int, Mismatch] | None = None
+        self._mismatches: dict[int, Mismatch] = {}
+        """The first dead end at each revision. The one that got furthest is reported."""
 
     def run(self) -> Mismatch | None:
         revisions = sorted(self._earliest)
-        pending: list[tuple[int, int, _Store, frozenset[int]]] = []
+        pending: list[_Node] = []
         if revisions and self._explains(_FIRST_REVISION, {}, None):
-            pending.append((_FIRST_REVISION + 1, int(revisions[0] == _FIRST_REVISION), {}, frozenset()))
+            explained = 1 if revisions[0] == _FIRST_REVISION else 0
+            pending.append(_Node(_FIRST_REVISION + 1, explained, {}, frozenset()))
         for _ in range(len(revisions) + len(self._unanswered) + _MAX_EXTRA_TRIES):
             if not pending:
                 break
-            revision, index, store, used = pending.pop()
-            if index == len(revisions):
+            revision, explained, store, used = pending.pop()
+            if explained == len(revisions):
                 return None
-            following = index + (revisions[index] == revision)
-            successors = self._list_successors(revision, self._earliest[revisions[index]], store, used)
-            pending += reversed([(revision + 1, following, *successor) for successor in successors])
-        return self._furthest[1] if self._furthest else None
+            next_named = revisions[explained]
+            if revision == next_named:
+                explained += 1
+            successors = self._list_successors(revision, self._earliest[next_named], store, used)
+            pending += reversed([_Node(revision + 1, explained, *successor) for successor in successors])
+        return self._mismatches[max(self._mismatches)] if self._mismatches else None
 
     def _list_successors(
         self, revision: int, earliest: Request, store: _Store, used: frozenset[int]
@@ -145,8 +163,7 @@ class _Replay:
         return True
 
     def _fail(self, revision: int, request: Request, problem: str) -> None:
-        if self._furthest is None or revision > self._furthest[0]:
-            self._furthest = revision, Mismatch(request, problem)
+        self._mismatches.setdefault(revision, Mismatch(request, problem))
 
 
 def _get_past_revision(request: Request) -> int | None:
@@ -190,7 +207,8 @@ def _apply(step: Step, store: _Store, revision: int) -> _Store | None:
 
 def _matches(read: Range, store: _Store) -> bool:
     assert read.entries is not None
-    keys = sorted(filter(read.covers, store)) if read.end else [read.key] if read.key in store else []
+    covered = sorted(filter(read.covers, store)) if read.end else [read.key]
+    keys = [key for key in covered if key in store]
     if read.total not in (None, len(keys)) or list(read.entries) != keys[: read.limit or None]:
         return False
     return all(

@@ -21,8 +21,7 @@ def expand_drains(history: History) -> History:
     """Replace each successful drain with one dequeue per element, plus one that finds the queue empty.
 
     The order of the dequeues is unknown, so each spans the whole drain and has its own process. Other drains
-    are
-    left unchanged, because the number of elements that they removed is unknown.
+    are left unchanged, because the number of elements that they removed is unknown.
     """
     if DRAIN not in history.functions or history.micro is not None:
         return history
@@ -39,6 +38,7 @@ def _with_dequeues(history: History) -> History:
     is_drain &= np.isin(history.result, np.array(sorted(expandable), np.int64))
     lists = {code: list(values.item_codes(code)) if code < ATOM else [] for code in expandable}
     drained = [[*lists[int(code)], NIL] for code in history.result[is_drain]]
+    # repeat the row of each drain once for each of its dequeues
     counts = np.ones(len(history), np.int64)
     counts[is_drain] = [len(items) for items in drained]
     rows = np.repeat(np.arange(len(history)), counts)

@@ -35,7 +35,9 @@ _LOG: Final = re.compile(rb"^[^\s{\[(](?>.*?\b(INFO|WARN)\b).*\bjepsen[. ]", re.
 
 def recognises(head: bytes, path: Path) -> int:
     """Score the file by its first operation, or by its logger names."""
-    return 95 if _ETCD_LINE.search(head) or _EVENT.search(head) else 50 if _LOG.search(head) else 0
+    if _ETCD_LINE.search(head) or _EVENT.search(head):
+        return 95
+    return 50 if _LOG.search(head) else 0
 
 
 def read(path: Path, parse: Parse = parse_file) -> History:

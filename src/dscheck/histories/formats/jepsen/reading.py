@@ -40,8 +40,10 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str) -> History
     )
     history.hints.update(_infer_hints(history, columns))
     guesses = [Guess("value", "[key value]")] if columns["paired"] else []
-    guesses += [Guess("lists that are read", "sets")] if columns["is_set"] else []
-    guesses += [Guess(DRAIN, "a dequeue of each element")] if DRAIN in history.functions else []
+    if columns["is_set"]:
+        guesses.append(Guess("lists that are read", "sets"))
+    if DRAIN in history.functions:
+        guesses.append(Guess(DRAIN, "a dequeue of each element"))
     notes = count_omission(len(columns["notes"]), "event", "from the nemesis", ignored=True)
     history = with_account(
         history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes], warn=False

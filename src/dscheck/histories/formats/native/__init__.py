@@ -65,8 +65,10 @@ def recognises(head: bytes, path: Path) -> int:
         is_multiline |= name.is_multiline
     if not seen or is_multiline:
         return 0
+    if "type" not in seen:
+        return 5
     looks_like_jepsen = seen & _JEPSEN_FIELDS or "process" not in seen or _STARTS_WITH_COMPLETION.match(head)
-    return (40 if looks_like_jepsen else 60) if "type" in seen else 5
+    return 40 if looks_like_jepsen else 60
 
 
 def read(
@@ -147,7 +149,8 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
     one_clock = order == "time" or is_assumed or (len(clocks) == 1 and None not in clocks)
     parts = [read(path, order=order, truncated=truncated) for path in paths]
     history = combine_with_readings(partial(merge_histories, one_clock=one_clock, paths=paths), parts)
-    history = with_account(history, guesses=[Guess("clock", "the same in all files", "--order")] * is_assumed)
+    if is_assumed:
+        history = with_account(history, guesses=[Guess("clock", "the same in all files", "--order")])
     if any(fields.get("truncated") or fields.get("incomplete") for fields in headers):
         warning = (
             "a recorder was killed or is still running, so others may have observed unrecorded operations"

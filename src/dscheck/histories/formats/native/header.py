@@ -19,12 +19,12 @@ from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredReadings, StoredSuspect
 
 DATATYPES: Final = (
-    *("register", "cas-register", "multi-register", "rw-register", "kv", "key-value", "counter", "bank"),
-    *("list-append", "append-list", "list", "mixed-objects", "set", "sorted-set", "zset", "stack", "deque"),
-    *("queue", "fifo-queue", "unordered-queue", "bag", "total-queue", "priority-queue"),
-    *("mutex", "lock", "fenced-lock", "owned-lock", "reentrant-lock", "log", "payments"),
-    *("rate-limiter", "token-bucket", "unique-ids", "sequence"),
-)
+    "register", "cas-register", "multi-register", "rw-register", "kv", "key-value", "counter", "bank",
+    "list-append", "append-list", "list", "mixed-objects", "set", "sorted-set", "zset", "stack", "deque",
+    "queue", "fifo-queue", "unordered-queue", "bag", "total-queue", "priority-queue",
+    "mutex", "lock", "fenced-lock", "owned-lock", "reentrant-lock", "log", "payments",
+    "rate-limiter", "token-bucket", "unique-ids", "sequence",
+)  # fmt: skip
 """The built-in data types. A history may also have a user-defined one."""
 
 _FIELDS: Final[dict[str, type]] = {
@@ -40,8 +40,18 @@ _FIELDS: Final[dict[str, type]] = {
     "hints": dict,
 }
 _HINTS: Final = (
-    *("datatype", "initial", "order", "capacity", "rate"),
-    *("total", "negative_balances", "partial", "notes", "account", "suspects", "readings"),
+    "datatype",
+    "initial",
+    "order",
+    "capacity",
+    "rate",
+    "total",
+    "negative_balances",
+    "partial",
+    "notes",
+    "account",
+    "suspects",
+    "readings",
     "values_as_arguments",
     "permits",
     "whole_final_polls",

@@ -53,7 +53,9 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     times = _list_event_times(merged)
     hints = {name: value for history in histories for name, value in history.hints.items()}
     warnings = [text for history in histories for text in history.hints.get("warnings", ())]
-    if warnings := [*warnings, *([] if one_clock else [_SEPARATE_CLOCKS_WARNING])]:
+    if not one_clock:
+        warnings.append(_SEPARATE_CLOCKS_WARNING)
+    if warnings:
         hints["warnings"] = list(dict.fromkeys(warnings))
     events = (
         (moved for history in histories for moved in _reposition_faults(history, times)) if one_clock else ()

@@ -7,8 +7,9 @@ from collections import Counter
 from typing import Any, Final
 
 from dscheck.histories.formats.columns.inference.row_kinds import CALLS, RETURNS
+from dscheck.histories.formats.columns.mapping import list_words
 from dscheck.histories.formats.columns.status.meanings import lookup_status
-from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.guesses import Guesses, choose_field
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.catalogue import SPECIFICATIONS
@@ -16,7 +17,6 @@ from dscheck.specifications.functions import Effect
 from dscheck.specifications.meanings import declared_functions, match_functions, meanings, possible_meanings
 
 _TRANSACTION_MARKERS: Final = ("begin", "commit", "abort", "rollback")
-_WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 _COMMANDS: Final = {
     "sadd": "add",
     "srem": "remove",
@@ -66,9 +66,11 @@ def _score_steps(field: Field) -> bool:
 
 
 def _is_step(step: Any) -> bool:
-    parts = list(step.values()) if isinstance(step, dict) else step if isinstance(step, list | tuple) else []
+    """Return whether a value is like ["r", key, value], or an object with such fields."""
+    parts = list(step.values()) if isinstance(step, dict) else step
     return (
-        len(parts) in (2, 3)
+        isinstance(parts, list | tuple)
+        and len(parts) in (2, 3)
         and isinstance(parts[0], str)
         and any(possible_meanings(str(part)) for part in parts[:2])
     )
@@ -76,13 +78,17 @@ def _is_step(step: Any) -> bool:
 
 def _find_function(text: str) -> str:
     """Return the function that a text names, as in `get`, `kv.Get` or `GetItem`; "" if it names none."""
-    words = [word.lower() for word in _WORD.findall(text[-80:])]
+    words = list_words(text[-80:])
     if len(words) in (1, 2) and words[-1] in ("id", "ids") and words != ["id"]:  # as in `new_id`
         return "generate"
-    spans = [(start, start + size) for size in (3, 2, 1) for start in reversed(range(len(words) - size + 1))]
-    names = (_COMMANDS.get(name := "_".join(words[start:end]), name) for start, end in spans)
-    known = [name for name in names if possible_meanings(name) or name in _TRANSACTION_MARKERS]
-    return next((name for name in known if len(name) > 1 or len(text) == 1), "")
+    for size in (3, 2, 1):  # prefer the longest phrase, and then the last one
+        for start in reversed(range(len(words) - size + 1)):
+            phrase = "_".join(words[start : start + size])
+            name = _COMMANDS.get(phrase, phrase)
+            is_stray_letter = len(name) == 1 and len(text) > 1
+            if not is_stray_letter and (possible_meanings(name) or name in _TRANSACTION_MARKERS):
+                return name
+    return ""
 
 
 def _score_function(field: Field) -> tuple[float, ...]:
@@ -95,11 +101,16 @@ def _score_function(field: Field) -> tuple[float, ...]:
     names = {text: name for text in counts if (name := _find_function(text) or _EXISTENCE.get(text))}
     known, distinct = sum(counts[text] for text in names), len(set(names.values()))
     is_named = field.role == "function"
+    # texts such as `get(a)` hold more than the function, which is then one of their parts
     has_operands = len(names) > 3 * distinct or any(re.search(r"\w\(|\d", text) for text in names)
     if has_operands or not (is_named or 2 * known >= counts.total()):
         return ()
-    unknown = min(len(counts) - len(names), 2) / 2 if is_named else 0
-    return min(distinct, 8) + unknown, round(known / len(field.texts), 1), is_named, -max(map(len, counts))
+    variety: float = min(distinct, 8)
+    if is_named:  # up to two unknown texts count as half a function each
+        variety += min(len(counts) - len(names), 2) / 2
+    share_known = round(known / len(field.texts), 1)
+    longest_text = max(map(len, counts))
+    return variety, share_known, is_named, -longest_text
 
 
 def _name_functions(guesses: Guesses, field: Field) -> None:
@@ -130,18 +141,16 @@ def _fit_to_store(names: set[str]) -> dict[str, str]:
     datatype = "bank" if "transfer" in names else "kv"
     store = {one.effect: one.name for one in reversed(declared_functions(datatype).values())}
     renamed = {name: store.get(one.effect, name) for name in names for one in possible_meanings(name)[:1]}
-    return (
-        renamed if len(set(renamed.values())) == len(names) and store[Effect.READ] in renamed.values() else {}
-    )
+    are_distinct = len(set(renamed.values())) == len(names)
+    return renamed if are_distinct and store[Effect.READ] in renamed.values() else {}
 
 
 def _guess_events(guesses: Guesses) -> None:
     """If each operation has two records, find the fields that distinguish and pair them."""
     candidates = [*guesses.list_free(), *guesses.roles.values()]
-    scored = [(score, -len(one.path), one) for one in candidates if (score := _score_event(one, guesses))]
-    if not scored:
+    event = choose_field(candidates, lambda field: _score_event(field, guesses))
+    if event is None:
         return
-    event = max(scored, key=lambda entry: entry[:2])[2]
     guesses.call_words, guesses.return_words = _split_event_words(event, guesses)
     link = guesses.assign("id", lambda field: _score_link(field, event, guesses))
     if link is None:
@@ -153,7 +162,7 @@ def _guess_events(guesses: Guesses) -> None:
     guesses.calls = [row for row in guesses.calls if event.texts[row] in guesses.call_words]
     returns = _pair(link, event, guesses) or {}
     guesses.returns = [returns.get(row, row) for row in guesses.calls]
-    if len(set(link.at(guesses.calls))) < len(guesses.calls):
+    if len(set(link.at(guesses.calls))) < len(guesses.calls):  # an id that repeats names a client
         guesses.roles["process"] = guesses.roles.pop("id")
 
 
@@ -164,7 +173,7 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
     if len(texts) == 2 and len(own) == 1 and field.texts.count(*own) == len(guesses.calls):
         return [*own], [*(texts.keys() - own)]  # only invocations have a function
     for text in texts:
-        words = {word.lower() for word in _WORD.findall(_ARROWS.get(text, text))} - set(guesses.meanings)
+        words = set(list_words(_ARROWS.get(text, text))) - set(guesses.meanings)
         if words & RETURNS or any(map(lookup_status, words)):
             returns.append(text)
         elif words & CALLS:
@@ -207,4 +216,4 @@ def _pair(field: Field, event: Field, guesses: Guesses) -> dict[int, int] | None
 def _score_transaction(field: Field, guesses: Guesses) -> bool:
     is_named = field.role == "transaction" or bool(field.words & {"tx", "txn", "xid", "txid", "trx"})
     is_shared = len(set(field.at(guesses.calls))) < len(guesses.calls) and "event" not in guesses.roles
-    return is_named and is_shared and "tid" not in field.words
+    return is_named and is_shared and "tid" not in field.words  # a tid may be a thread id

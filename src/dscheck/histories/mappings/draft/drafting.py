@@ -13,7 +13,7 @@ from dscheck.histories.mappings.draft.intervals import guess_times
 from dscheck.histories.mappings.draft.keys import guess_key, is_crossed_by_values
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
 from dscheck.histories.mappings.draft.queues import check_queue_order, check_stack_order, guess_queue
-from dscheck.histories.mappings.draft.sample import Field, take_sample
+from dscheck.histories.mappings.draft.sample import Field, determines, take_sample
 from dscheck.histories.mappings.draft.values import guess_condition, guess_values
 from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
 from dscheck.histories.mappings.fields import parse_value
@@ -39,10 +39,10 @@ def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     guess_key(guesses)
     check_queue_order(guesses)
     check_stack_order(guesses)
-    check_results(guesses)
+    _check_results(guesses)
     guess_condition(guesses)
     explain_outcome(guesses)
-    guess_copies(guesses)
+    _guess_copies(guesses)
     code, unread = write_code(guesses)
     doubts = [one for one in _try_code(code, guesses.sample.values) if "unanswered=" not in one]
     questions = [*guesses.unanswered, *guesses.questions, *doubts]
@@ -61,7 +61,7 @@ def _try_code(code: str, values: Sequence[Any]) -> list[str]:
     return [f"{text[0].upper()}{text[1:]}." for text in map(str, history.account.doubts)]
 
 
-def guess_copies(guesses: Guesses) -> None:
+def _guess_copies(guesses: Guesses) -> None:
     """Find the fields that equal the function or the argument, or that are another name of the client."""
     rows, process = guesses.calls, guesses.roles.get("process")
     sources = [guesses.roles.get("function"), *guesses.arguments.values()]
@@ -78,7 +78,7 @@ def guess_copies(guesses: Guesses) -> None:
 
 def _correspond(texts: list[str], others: list[str]) -> bool:
     """Return whether the two determine each other, and repeat too often for that to be chance."""
-    return len(set(zip(texts, others, strict=True))) == len(set(texts)) == len(set(others)) <= len(texts) / 2
+    return determines(texts, others) and determines(others, texts) and len(set(texts)) <= len(texts) / 2
 
 
 _MOST: Final = 0.75
@@ -86,11 +86,14 @@ _SEVERAL: Final = 4
 """Fewer values show no pattern."""
 
 
-def check_results(guesses: Guesses) -> None:
-    """Ask if single values that are read were hardly ever written, or if a counter's reads repeat amounts."""
+def _check_results(guesses: Guesses) -> None:
+    """Question the guesses if most results would be wrong under them, since a real bug spoils only a few.
+
+    That is so if the values that are read were hardly ever written, or if a counter's reads repeat amounts.
+    """
     is_counter = guesses.fit("counter")
     arguments, results = set[str](), set[str]()
-    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
+    for name, call, end in guesses.iter_operations():
         source, function = guesses.arguments.get(name), guesses.meanings.get(name)
         for part in source if isinstance(source, tuple) else [source]:
             arguments.update(_read_cell(part, call))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -42,6 +42,16 @@ class Messages(NamedTuple):
     value: str
 
 
+def choose_field(fields: Iterable[Field], score: Callable[[Field], Any]) -> Field | None:
+    """Return the field with the highest score, and of several the least deeply nested one.
+
+    A score is a number, a Boolean, or a tuple of criteria, the most important first. A false score, such as
+    (), rules a field out.
+    """
+    ranks = {one: (points, -len(one.path)) for one in fields if (points := score(one))}
+    return max(ranks, key=lambda one: ranks[one], default=None)
+
+
 @dataclass
 class Guesses:
     """The meaning of a sample's fields, as far as it has been guessed."""
@@ -75,6 +85,7 @@ class Guesses:
     has_only_existence: bool = False
     """Whether the functions are HTTP's methods, and the log shows only which objects exist."""
     questions: list[str] = field(default_factory=list)
+    """The guesses that the user should confirm. They become comments in the draft."""
     unanswered: list[str] = field(default_factory=list)
     """The questions on which the sample has too little evidence for any verdict."""
 
@@ -84,6 +95,17 @@ class Guesses:
         if "function" not in self.roles:
             return ["txn"] * len(self.calls)
         return [self.function_names[text] for text in self.roles["function"].at(self.calls)]
+
+    def iter_operations(self) -> Iterator[tuple[str, int, int]]:
+        """Yield the function of each operation, the record of its call, and the record of its return."""
+        return zip(self.functions, self.calls, self.returns, strict=True)
+
+    def add_question(self, question: str, *, is_evident: bool) -> None:
+        """Ask the user to confirm a guess. Unless it is evident, the draft gives no verdict until then."""
+        if is_evident:
+            self.questions.append(question)
+        else:
+            self.unanswered.append(question)
 
     def fit(self, datatype: str) -> bool:
         """Return whether a data type has all the functions."""
@@ -106,11 +128,7 @@ class Guesses:
         return [one for one in self.sample.fields if not any(map(one.overlaps, taken))]
 
     def assign(self, role: str, score: Callable[[Field], Any]) -> Field | None:
-        """Give a role to the free field with the highest score, unless all scores are false.
-
-        Of two fields with the same score, the less deeply nested one is chosen.
-        """
-        scored = [(points, -len(one.path), one) for one in self.list_free() if (points := score(one))]
-        if scored:
-            self.roles[role] = max(scored, key=lambda entry: entry[:2])[2]
+        """Give a role to the free field with the highest score, unless all scores are false."""
+        if best := choose_field(self.list_free(), score):
+            self.roles[role] = best
         return self.roles.get(role)

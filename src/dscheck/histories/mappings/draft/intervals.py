@@ -7,8 +7,10 @@ completion.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from enum import IntEnum
 from itertools import permutations, product
 from math import log10
+from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -37,8 +39,18 @@ _ROLE_WORDS: Final = {"invoked": START_WORDS, "returned": END_WORDS}
 _MAX_CONCURRENCY: Final = 64
 """Durations in a unit that would make more operations run at once, on average, are in a smaller one."""
 _MAX_OVERLAP: Final = 0.05
+"""Clients count as sequential if a smaller share of their calls overlap."""
 _MIN_BUSY: Final = 0.3
 """An unnamed number is a duration only if clients would be busy for this share of the time."""
+
+
+class _Name(IntEnum):
+    """How strongly a field's name or form suggests that it identifies the client."""
+
+    OTHER = 0
+    ADDRESS = 1
+    """Several clients may share one."""
+    CLIENT = 2
 
 
 class _Intervals(NamedTuple):
@@ -52,6 +64,7 @@ class _Intervals(NamedTuple):
     spans: Numbers
     """The durations. They are kept, since a difference of two dates has a rounding error."""
     tolerance: float
+    """The resolution of the times. A smaller overlap may be due to rounding."""
     extent: float
     """The time from the first operation to the last, by the field of the time alone."""
 
@@ -60,11 +73,11 @@ class _Intervals(NamedTuple):
         return self.starts + self.spans
 
     @property
-    def length(self) -> float:
+    def median_duration(self) -> float:
         return float(np.nanmedian(self.spans))
 
     @property
-    def names(self) -> int:
+    def fitting_names(self) -> int:
         """The number of its fields whose names fit their roles."""
         return sum(
             one.is_named if role == "duration" else bool(one.field.words & _ROLE_WORDS[role])
@@ -90,20 +103,21 @@ def guess_times(guesses: Guesses) -> None:
         if all(texts := field.at(rows)) and 1 < len(set(texts)) < len(rows)
     }
     ranked = [(rank, one) for one in _iter_readings(clocks, durations) if (rank := _rank(one, groups))]
-    best = max(ranked, key=lambda entry: entry[0])[1] if ranked else None
+    best = max(ranked, key=itemgetter(0))[1] if ranked else None
     if best is None:
         found = f"Only {clocks[0].field.name} seems to be a time" if clocks else "No field seems to be a time"
-        questions = guesses.unanswered if clocks else guesses.questions
-        questions.append(f"When did each operation begin and end? {found}.")
+        guesses.add_question(f"When did each operation begin and end? {found}.", is_evident=not clocks)
     else:
         guesses.roles |= {role: one.field for role, one in best.series.items()}
         guesses.units |= best.units
-        questions = guesses.questions if _is_evident(best, groups, guesses) else guesses.unanswered
-        questions += _iter_questions(best)
+        is_evident = _is_evident(best, groups, guesses)
+        for question in _iter_questions(best):
+            guesses.add_question(question, is_evident=is_evident)
     _guess_process(guesses, groups, best)
 
 
 def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Iterator[_Intervals]:
+    """Yield each pair of times that may be an interval, and each time with each duration in every unit."""
     for start, end in permutations(clocks, 2):
         unit = start.units[0]
         starts, ends = start.numbers * UNITS[unit], end.numbers * UNITS[end.units[0]]
@@ -126,38 +140,53 @@ def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Ite
 
 
 def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
-    """Rank a reading, or return () to reject it. Of those that fit, the widest cannot cause a false alarm."""
+    """Return the criteria by which a reading is preferred, the most important first, or () to reject it.
+
+    Intervals that are too narrow cause false alarms, so of the readings that fit the wider ones rank higher.
+    """
     overlaps = {field: _share_overlapping(reading, numbers) for field, numbers in groups.items()}
-    count, length, extent = len(reading.starts), reading.length, reading.extent
+    count, length, extent = len(reading.starts), reading.median_duration, reading.extent
     concurrency = length * count / (extent + reading.tolerance)
     if "duration" in reading.series and not reading.series["duration"].is_named:
-        clients = [field for field in groups if _names_clients(field) and overlaps[field] < _MAX_OVERLAP]
+        clients = [field for field in groups if _classify_name(field) and overlaps[field] < _MAX_OVERLAP]
         if not any(concurrency > _MIN_BUSY * (groups[field].max() + 1) for field in clients):
             return ()
     is_plausible = concurrency <= min(_MAX_CONCURRENCY, count)
     is_coarse_pair = "duration" not in reading.series and reading.tolerance > length
-    if (is_coarse_pair or not is_plausible) and not reading.names:
+    if (is_coarse_pair or not is_plausible) and not reading.fitting_names:
         return ()
-    overlap = min((share for field, share in overlaps.items() if _names_clients(field) == 2), default=0)
+    overlap = min(
+        (share for field, share in overlaps.items() if _classify_name(field) is _Name.CLIENT), default=0
+    )
+    least_overlap = min(
+        (share for field, share in overlaps.items() if _is_evidence(field, groups)), default=0
+    )
+    # Both widths are rounded, so that the later criteria decide between nearly equal readings.
+    rough_width = round(log10(max(length, 1) / max(extent, 1)) * 3)
+    fine_width = float(np.nansum(reading.spans)) // (count * max(reading.tolerance, 1) / 10)
     return (
         is_plausible,
         overlap < _MAX_OVERLAP,
         reading.tolerance < length,
-        reading.names,
-        round(log10(max(length, 1) / max(extent, 1)) * 3),
-        -min((share for field, share in overlaps.items() if _is_evidence(field, groups)), default=0),
+        reading.fitting_names,
+        rough_width,
+        -least_overlap,
         _is_sorted_by_end(reading),
         -reading.tolerance,
-        float(np.nansum(reading.spans)) // (count * max(reading.tolerance, 1) / 10),
+        fine_width,
         -float(np.nanmin(reading.starts)),  # a collector's time stamp is later than the program's own
     )
 
 
 def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
     """Return whether anything shows which of its times is the start, and which the end."""
-    if "duration" not in reading.series or reading.names > reading.series["duration"].is_named:
+    if "duration" not in reading.series:
         return True
-    shift = reading.spans * (1 if "returned" in reading.series else -1)
+    role = "returned" if "returned" in reading.series else "invoked"
+    if reading.series[role].field.words & _ROLE_WORDS[role]:
+        return True
+    # compare with the opposite reading, in which the time is the other end of the interval
+    shift = reading.spans if role == "returned" else -reading.spans
     other = reading._replace(starts=reading.starts + shift)
     for field in filter(lambda field: _is_evidence(field, groups), groups):
         own = _share_overlapping(reading, groups[field])
@@ -195,33 +224,37 @@ def _iter_questions(reading: _Intervals) -> Iterator[str]:
 def _share_overlapping(intervals: _Intervals, clients: npt.NDArray[np.intp]) -> float:
     """Return the share of the operations that overlap the next one of their client."""
     order = np.lexsort((intervals.starts, clients))
-    overlaps = intervals.ends[order[:-1]] > intervals.starts[order[1:]] + intervals.tolerance
-    return float((overlaps & (np.diff(clients[order]) == 0)).sum()) / len(clients)
+    earlier, later = order[:-1], order[1:]
+    overlaps = intervals.ends[earlier] > intervals.starts[later] + intervals.tolerance
+    return float((overlaps & (clients[earlier] == clients[later])).sum()) / len(clients)
 
 
-def _names_clients(field: Field) -> int:
-    """Return 2 for the name of a client, 1 for an address, which several may share, and otherwise 0."""
+def _classify_name(field: Field) -> _Name:
     if any(map(URL.match, field.texts)):  # as in ClientRequestURI
-        return 0
+        return _Name.OTHER
     if field.role == "process" or field.words & _CLIENT_WORDS:
-        return 2
-    return int(bool(field.words & _ADDRESS_WORDS) or all(text.count(".") == 3 for text in field.texts))
+        return _Name.CLIENT
+    is_ipv4 = all(text.count(".") == 3 for text in field.texts)
+    return _Name.ADDRESS if is_ipv4 or field.words & _ADDRESS_WORDS else _Name.OTHER
 
 
 def _is_evidence(field: Field, groups: Groups) -> bool:
     """Return whether it would be no coincidence if the calls of each value of the field never overlapped."""
-    return bool(_names_clients(field)) or 3 * (groups[field].max() + 1) <= len(groups[field])
+    calls_per_value = len(groups[field]) / (int(groups[field].max()) + 1)
+    return _classify_name(field) is not _Name.OTHER or calls_per_value >= 3
 
 
 def _guess_process(guesses: Guesses, groups: Groups, intervals: _Intervals | None) -> None:
     """Find the field that names the client. It matters for locks, and for the levels without real time."""
     rows = guesses.calls
+    # that the calls of one client do not overlap is evidence only if many other calls do
     is_concurrent = (
         intervals is not None and _share_overlapping(intervals, np.zeros(len(rows), np.intp)) > 0.3
     )
 
     def score(field: Field) -> tuple[Any, ...]:
-        count, name = len(set(texts := field.at(rows))), _names_clients(field)
+        texts = field.at(rows)
+        count, name = len(set(texts)), _classify_name(field)
         is_sequential = (
             intervals is not None
             and is_concurrent
@@ -229,7 +262,9 @@ def _guess_process(guesses: Guesses, groups: Groups, intervals: _Intervals | Non
             and _is_evidence(field, groups)
             and not _share_overlapping(intervals, groups[field])
         )
-        if not all(texts) or not (is_sequential or name == 2 or (name and count > 1)):
+        if not all(texts) or not (
+            is_sequential or name is _Name.CLIENT or (name is _Name.ADDRESS and count > 1)
+        ):
             return ()
         return 1 < count < len(rows), name, is_sequential, count if name else -count
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 from dscheck.histories.formats.columns.inference.missed_roles import is_key_header
 from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
-from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.sample import Field, determines
 from dscheck.histories.mappings.draft.values import collect_values, is_in_url
 from dscheck.specifications.functions import Effect
 
@@ -19,15 +19,14 @@ _MANY_READS: Final = 8
 
 
 def guess_key(guesses: Guesses) -> None:
-    """Find a key that has no such name. Without it, correct operations on several objects look wrong."""
+    """Find a key that is not named so. Without it, correct operations on several objects look wrong."""
     if "key" in guesses.roles:
         return
-    if key := guesses.assign("key", lambda field: _score_key(field, guesses)):
-        questions = guesses.questions
-    else:
-        key, questions = guesses.assign("key", lambda field: _may_be_key(field, guesses)), guesses.unanswered
+    evident = guesses.assign("key", lambda field: _score_key(field, guesses))
+    key = evident or guesses.assign("key", lambda field: _may_be_key(field, guesses))
     if key:
-        questions.append(f"Is {key.name} the key, which names the object of an operation?")
+        question = f"Is {key.name} the key, which names the object of an operation?"
+        guesses.add_question(question, is_evident=evident is not None)
 
 
 def is_crossed_by_values(field: Field, guesses: Guesses) -> bool:
@@ -58,16 +57,18 @@ def _may_be_key(field: Field, guesses: Guesses) -> bool:
     if is_key_header(field.words) or _is_first_operand(field, guesses):
         return True
     keys = field.at(guesses.calls)
-    return _count_fresh_reads(keys, guesses) > 1 + _count_fresh_reads([""] * len(keys), guesses)
+    with_key = _count_fresh_reads(keys, guesses)
+    without_key = _count_fresh_reads([""] * len(keys), guesses)
+    return with_key > without_key + 1  # one more may be chance
 
 
 def _groups_calls(field: Field, guesses: Guesses) -> bool:
     """Return whether it has several texts that repeat, and stand neither for the function nor the outcome."""
     texts = field.at(guesses.calls)
     count = len(set(texts))
-    is_function = len(set(zip(guesses.functions, texts, strict=True))) == count
+    is_function = determines(texts, guesses.functions)
     signs = [one.at(guesses.returns) for role in ("outcome", "error") if (one := guesses.roles.get(role))]
-    is_outcome = any(len(set(zip(sign, texts, strict=True))) == len(set(sign)) for sign in signs)
+    is_outcome = any(determines(sign, texts) for sign in signs)
     is_filled = field.share_filled(guesses.calls) >= 0.8
     return is_filled and 1 < count < len(texts) and not (is_function or is_outcome or field.is_group)
 
@@ -75,16 +76,17 @@ def _groups_calls(field: Field, guesses: Guesses) -> bool:
 def _pair_with_values(field: Field, guesses: Guesses) -> tuple[set[tuple[str, str]], list[tuple[str, str]]]:
     """Return each value that is written, and each read of such a value, with the text of the field."""
     written, read = set(), []
-    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
+    for name, call, end in guesses.iter_operations():
         if isinstance(argument := guesses.arguments.get(name), Field):
             written |= {(value, field.texts[call]) for value in collect_values(argument, [call])}
         if name in guesses.results:
             read += [(value, field.texts[call]) for value in collect_values(guesses.results[name], [end])]
     values = {value for value, _ in written}
-    return written, [pair for pair in read if pair[0] in values]
+    return written, [(value, text) for value, text in read if value in values]
 
 
 def _is_consistent(written: set[tuple[str, str]], read: Sequence[tuple[str, str]]) -> bool:
+    """Return whether nearly all reads have a pair of a value and a key that was written."""
     return sum(pair in written for pair in read) >= _MOSTLY * len(read)
 
 

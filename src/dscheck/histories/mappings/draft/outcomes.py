@@ -35,7 +35,9 @@ _TURNED_AWAY: Final = re.compile(r"^(refused|rejected)\W*$|too.?many.?requests|r
 """The same in words."""
 _ERROR_NAMES: Final = split_words("error err errno exception failure threw thrown raised")
 _LEVELS: Final = split_words("debug info warn warning error")
+_ECONNREFUSED: Final = "111"
 _MAX_UNNAMED_WORDS: Final = 5
+"""A field with "ok" among at most this many words may be the outcome, whatever its name."""
 _MIN_READS: Final = 8
 """A flag that has one value in this many successful reads may be the outcome."""
 
@@ -69,7 +71,7 @@ def explain_outcome(guesses: Guesses) -> None:
 def _explain_statuses(guesses: Guesses, outcome: Field) -> None:
     """List the meanings of the outcome's texts, unless all are statuses that leave no doubt about reads."""
     counts = Counter(text for text in outcome.at(guesses.returns) if text not in guesses.call_words)
-    usual = counts.most_common(1)[0][0]
+    [(usual, _)] = counts.most_common(1)
     is_code = normalise_word(usual) == "0"
     known = {text: text for text in counts if not is_code and _lookup(text) not in (None, Status.NEGATIVE)}
     if Status.OK not in map(_lookup, known):
@@ -83,7 +85,11 @@ def _explain_statuses(guesses: Guesses, outcome: Field) -> None:
 
 
 def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> None:
-    """Give each of the other texts of a field a meaning. One that is in doubt is checked in both ways."""
+    """Give a meaning to each text of a field that is not `known` yet.
+
+    "fail" means that the call had no effect. "failure" and "false" are ambiguous statuses, which the reader
+    checks in both ways.
+    """
     guesses.outcomes = dict(known)
     is_read = {name: one.may_find_nothing for name, one in guesses.meanings.items()}
     calls = list(zip(guesses.functions, field.at(guesses.returns), strict=True))
@@ -106,7 +112,11 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         status = classify_code(field.words, word) if is_code else None
         if is_timeout_error(word) or status is Status.UNKNOWN:
             guesses.outcomes[text] = "unknown"
-        elif REFUSED_CONNECTION.search(word) or _TURNED_AWAY.search(word) or (is_code and word == "111"):
+        elif (
+            REFUSED_CONNECTION.search(word)
+            or _TURNED_AWAY.search(word)
+            or (is_code and word == _ECONNREFUSED)
+        ):
             guesses.outcomes[text] = "fail"
         elif text in of_writes:
             guesses.outcomes[text] = "failure"
@@ -140,8 +150,8 @@ def _guess_reply(guesses: Guesses) -> None:
             marker = level or field
             guesses.reply = Reply(field, marker, sorted(set(marker.at(failed))))
             listed = shorten_input(", ".join(map(repr, dict.fromkeys(field.at(failed)))))
-            questions = guesses.questions if level else guesses.unanswered
-            questions.append(f"If {field.name} is {listed}, is that an error, and no value?")
+            question = f"If {field.name} is {listed}, is that an error, and no value?"
+            guesses.add_question(question, is_evident=level is not None)
             return
 
 
@@ -186,7 +196,7 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     statuses = {word: lookup_status(word) for word in words}
     successes = sum(count for word, count in words.items() if statuses[word] is Status.OK)
     is_named = field.role == "outcome" or bool(field.words & {"status", "code", "outcome", "success", "rc"})
-    is_known = all(statuses.values()) and 4 * successes > len(rows) and not words.keys() <= BINARY.keys()
+    is_known = all(statuses.values()) and successes > len(rows) / 4 and not words.keys() <= BINARY.keys()
     if is_known and all(map(str.isdigit, words)):  # a size may be 200 too
         is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
     if words.keys() <= _LEVELS:
@@ -197,11 +207,12 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
 
 
 def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
+    """Prefer a field that is no log level, and that has error messages in a minority of the records."""
     texts = [text for text in field.at(rows) if text and normalise_word(text) not in ("0", "false")]
     is_named = field.role == "error" or bool(field.words & _ERROR_NAMES)
     are_errors = all(
         ERROR_TEXT.search(text) or PLAINLY_MISSING.search(text) for text in map(str.lower, texts)
     )
-    is_problem = bool(texts) and 2 * len(texts) < len(rows) and are_errors
+    is_problem = bool(texts) and len(texts) < len(rows) / 2 and are_errors
     is_level = _LEVELS.issuperset(map(str.lower, texts))
     return (not is_level, is_problem, is_named, len(texts)) if is_problem or (is_named and texts) else ()

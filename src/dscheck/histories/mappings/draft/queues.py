@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -34,23 +35,25 @@ def check_queue_order(guesses: Guesses) -> None:
     """Ask whether a queue has priorities. It may, if more elements leave in sorted order than in turn."""
     if not guesses.may_have_priorities or "dequeue" not in guesses.results:
         return
-    oldest, _, smallest, largest = _count_orders(guesses, "dequeue")
+    taken = _count_orders(guesses, "dequeue")
     is_named = any(one.words & _PRIORITY_WORDS for one in guesses.sample.fields)
-    questions = guesses.unanswered if is_named or oldest < max(smallest, largest) else guesses.questions
-    questions.append("Are the FUNCTIONS those of a queue, rather than of a priority queue?")
+    is_fifo = not is_named and taken["oldest"] >= max(taken["smallest"], taken["largest"])
+    guesses.add_question(
+        "Are the FUNCTIONS those of a queue, rather than of a priority queue?", is_evident=is_fifo
+    )
 
 
 def check_stack_order(guesses: Guesses) -> None:
     """Ask whether `push` and `pop` are those of a queue, if the oldest element leaves more often."""
     if guesses.fit("stack") and "pop" in guesses.results:
-        oldest, newest, _, _ = _count_orders(guesses, "pop")
-        if oldest > newest:
+        taken = _count_orders(guesses, "pop")
+        if taken["oldest"] > taken["newest"]:
             guesses.unanswered.append(
                 "Are the FUNCTIONS those of a stack? If they are a queue's, name them enqueue and dequeue."
             )
 
 
-def _count_orders(guesses: Guesses, take: str) -> tuple[int, int, int, int]:
+def _count_orders(guesses: Guesses, take: str) -> Counter[str]:
     """Count how often a function takes the oldest, the newest, the smallest and the largest element.
 
     Elements that are never seen again do not count: a call that timed out may have taken them.
@@ -62,17 +65,20 @@ def _count_orders(guesses: Guesses, take: str) -> tuple[int, int, int, int]:
         if name == take
     }
     waiting: list[Any] = []
-    oldest = newest = smallest = largest = 0
-    for name, call, end in zip(guesses.functions, guesses.calls, guesses.returns, strict=True):
+    counts = Counter[str]()
+    for name, call, end in guesses.iter_operations():
         if isinstance(argument := guesses.arguments.get(name), Field) and argument.texts[call] in taken:
             waiting.append(_to_sortable(argument.texts[call]))
         elif name == take and (element := _to_sortable(results.texts[end])) in waiting:
-            oldest += element == waiting[0]
-            newest += element == waiting[-1]
-            smallest += element == min(waiting)
-            largest += element == max(waiting)
+            ends = {
+                "oldest": waiting[0],
+                "newest": waiting[-1],
+                "smallest": min(waiting),
+                "largest": max(waiting),
+            }
+            counts.update(order for order, candidate in ends.items() if candidate == element)
             waiting.remove(element)
-    return oldest, newest, smallest, largest
+    return counts
 
 
 def _to_sortable(text: str) -> tuple[bool, Any]:
@@ -93,6 +99,7 @@ def _guess_log(guesses: Guesses) -> None:
     sends = [row for row, marked in zip(guesses.calls, is_send, strict=True) if marked]
     fields = [one for one in guesses.list_free() if one.share_filled(sends)]
     offset = next((one for one in fields if "offset" in one.words), None)
+    # the value is the field of the sends that shares the most texts with a field of the polled messages
     links = [
         (len(values & {*field.at(sends)}), field, Messages(messages, offset_name, name))
         for messages in guesses.list_free()

@@ -73,7 +73,7 @@ class Field:
     def has_decimal_commas(self) -> bool:
         """Whether its cells are numbers with commas, of which one cannot separate thousands."""
         numbers = [_NUMBER_WITH_COMMA.fullmatch(text) for text in self.texts if text]
-        return all(numbers) and any(number and len(number[1] or "000") != 3 for number in numbers)
+        return all(numbers) and any(number and number[1] and len(number[1]) != 3 for number in numbers)
 
     def at(self, rows: Iterable[int]) -> list[str]:
         """Return the texts of some records."""
@@ -101,8 +101,14 @@ class Sample(NamedTuple):
     has_lines: bool
     """Whether it has a line for each record, and is no table."""
     has_levels: bool
+    """Whether some field holds log levels."""
     values: list[Any]
     """The JSON values or records that it was taken from."""
+
+
+def determines(texts: Sequence[str], others: Sequence[str]) -> bool:
+    """Return whether the records that agree in `texts` also agree in `others`."""
+    return len(set(zip(texts, others, strict=True))) == len(set(texts))
 
 
 def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
@@ -154,8 +160,9 @@ def _list_paths(value: Any) -> list[str]:
     """Return the paths of the lists of objects, and of the lists of lists directly in their objects."""
     paths = list_record_paths(value)
     for path in ["", *paths]:
-        for owner in find_items(value, path)[0][:1]:
-            for name, field in owner.items() if isinstance(owner, dict) else ():
+        owners, _ = find_items(value, path)
+        if owners and isinstance(owners[0], dict):
+            for name, field in owners[0].items():
                 if isinstance(field, list) and field and isinstance(field[0], list):
                     paths.append(f"{path}.{name}".removeprefix("."))
     return paths
@@ -193,7 +200,8 @@ def _join_instant(field: Field, parts: Sequence[dict[Any, Any]]) -> Field | None
         return None
     if any(tuple(part) != names or {*map(type, part.values())} != {int} for part in parts):
         return None
-    return Field(field.path, [part[names[0]] * 10**9 + part[names[1]] for part in parts], instant=names)
+    seconds, nanoseconds = names
+    return Field(field.path, [part[seconds] * 10**9 + part[nanoseconds] for part in parts], instant=names)
 
 
 def _split(cell: Any) -> dict[Any, Any]:
@@ -203,7 +211,12 @@ def _split(cell: Any) -> dict[Any, Any]:
     if isinstance(cell, str) and len(cell) > _MAX_TEXT_CHARS:
         return {}
     parts = split_fields(cell)
-    is_list = isinstance(cell, list) or (str(cell)[:1] + str(cell)[-1:] == "[]" and parse_value(cell) != cell)
+    text = str(cell)
+    is_list = isinstance(cell, list) or (
+        text.startswith("[") and text.endswith("]") and parse_value(cell) != cell
+    )
+    # parts without names are numbered from 0
     is_pair_with_object = len(parts) == 2 and type(parts.get(1)) is dict and type(parts.get(0)) is not dict
     is_values = is_list and 0 in parts and not is_pair_with_object
-    return {} if is_values or (list(parts) == [0] and not str(cell).startswith("/")) else parts
+    is_one_word = list(parts) == [0] and not text.startswith("/")
+    return {} if is_values or is_one_word else parts

@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS
+from dscheck.histories.formats.columns.parsing.times import UNIT_BY_DIGITS
 from dscheck.histories.formats.columns.reading import read_exact_table
 from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.sample import Field
@@ -32,8 +33,6 @@ _UNIT_WORDS: Final = {
     "us": {"us", "usec", "micro", "micros", "microseconds"},
     "ns": {"ns", "nano", "nanos", "nanoseconds"},
 }
-_UNIX_UNITS: Final = {10: "s", 13: "ms", 16: "us", 19: "ns"}
-"""By the number of digits of a Unix time."""
 _MOSTLY: Final = 0.7
 
 
@@ -51,12 +50,16 @@ class Series:
 
     @cached_property
     def step(self) -> float:
-        """The resolution of the numbers, as far as floats show it."""
+        """The resolution of the numbers: the largest power of ten that divides them all."""
         numbers = self.numbers[~np.isnan(self.numbers)]
-        noise = float(np.abs(numbers).max()) * 2**-50
-        steps = (10.0**exponent for exponent in range(0 if self.is_numeric else 9, -10, -1))
-        fits = (step for step in steps if (np.abs(numbers - np.round(numbers / step) * step) <= noise).all())
-        return max(next(fits, 0), noise)
+        rounding_error = float(np.abs(numbers).max()) * 2**-50  # a float has 53 bits
+        coarsest = 0 if self.is_numeric else 9  # one unit, or one second in ns
+        for exponent in range(coarsest, -10, -1):
+            step = 10.0**exponent
+            remainders = np.abs(numbers - np.round(numbers / step) * step)
+            if (remainders <= rounding_error).all():
+                return max(step, rounding_error)
+        return rounding_error
 
 
 def share_rising(numbers: Numbers, tolerance: float = 0) -> float:
@@ -72,11 +75,13 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
     texts = field.at(rows)
     if (numbers := _parse_numbers(texts)) is None:
         dates = _parse_with_units(texts, "invoked") if all(":" in text for text in texts if text) else None
-        return None if dates is None else Series(field, dates, ("ns",), False)
+        return None if dates is None else Series(field, dates, ("ns",), is_numeric=False)
     low, high = np.nanmin(numbers), np.nanmax(numbers)
-    unit = _UNIX_UNITS.get(len(f"{low:.0f}"))
-    if unit and f"{low:.0f}"[0] == "1" and high < 1.1 * low and (high > low or field.role):
-        return Series(field, numbers, (unit,), True)
+    digits = f"{low:.0f}"
+    unit = UNIT_BY_DIGITS.get(len(digits))
+    # Unix times begin with 1 from 2001 to 2033, and those of one log lie close together
+    if unit and digits.startswith("1") and high < 1.1 * low and (high > low or field.role):
+        return Series(field, numbers, (unit,), is_numeric=True)
     has_time_word = field.words & {"t", "at", "time", "ts", *START_WORDS, *END_WORDS}
     is_named = (field.role == "time" or has_time_word) and not field.words & {"id", "bytes", "size"}
     is_bound = len(field.words) == 2 and field.words & _BOUND_WORDS and len(_list_units(field)) == 1
@@ -86,7 +91,7 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
         or is_bound
         or (is_named and share_rising(numbers) > _MOSTLY)
     ):
-        return Series(field, numbers, _list_units(field), True)
+        return Series(field, numbers, _list_units(field), is_numeric=True)
     return None
 
 
@@ -97,7 +102,7 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
     texts = [text.replace(",", ".") if field.has_decimal_commas else text for text in field.at(rows)]
     if (numbers := _parse_numbers(texts)) is None:
         durations = _parse_with_units(texts, "duration")
-        return None if durations is None else Series(field, durations, ("ns",), False)
+        return None if durations is None else Series(field, durations, ("ns",), is_numeric=False)
     units = _list_units(field)
     is_in_group = len(field.path) > 1 and str(field.path[-2]).lower().startswith(
         ("latenc", "duration", "timing")
@@ -107,7 +112,7 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
     is_unnamed = not field.words and len(set(texts)) > 3
     if (numbers < 0).any() or not (is_named or is_unnamed):
         return None
-    return Series(field, numbers, units, True, is_named)
+    return Series(field, numbers, units, is_numeric=True, is_named=is_named)
 
 
 def _list_units(field: Field) -> tuple[str, ...]:
@@ -128,6 +133,7 @@ def _parse_with_units(texts: Sequence[str], role: str) -> Numbers | None:
     filled = [text for text in texts if text]
     if not all(any(map(str.isdigit, text)) for text in filled) or _parse_numbers(filled[:1]) is not None:
         return None
+    # the table reader parses them, so they need a function and the other half of an interval
     other = {"returned": filled} if role == "invoked" else {"invoked": [0] * len(filled)}
     columns: dict[str, Sequence[Any]] = {"function": ["op"] * len(filled), role: filled, **other}
     try:
@@ -137,5 +143,6 @@ def _parse_with_units(texts: Sequence[str], role: str) -> Numbers | None:
     parsed = history.invoke_time if role == "invoked" else history.return_time
     numbers = np.full(len(texts), np.nan)
     if parsed is not None:
-        numbers[np.flatnonzero(list(map(bool, texts)))[history.line]] = parsed
+        filled_rows = np.flatnonzero([bool(text) for text in texts])
+        numbers[filled_rows[history.line]] = parsed  # the history is sorted by time
     return numbers

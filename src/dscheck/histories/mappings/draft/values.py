@@ -1,4 +1,4 @@
-"""Guess the argument and the result of each function."""
+"""Guess the argument and the result of each function, and the field that makes a write conditional."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
 from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT, split_words
 from dscheck.histories.mappings.draft.guesses import Condition, Guesses, Source
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
-from dscheck.histories.mappings.draft.sample import URL, Field
+from dscheck.histories.mappings.draft.sample import URL, Field, determines
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
@@ -23,10 +23,14 @@ _FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "pr
 _AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
 _REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
 _FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
-FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
+_FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
 _NUMBER: Final = re.compile(r"-?[0-9.]+")
 _SEVERAL: Final = 3
-_MIN_SCORE: Final = 1.5
+"""If this many values are both written and read, that is no coincidence."""
+_NO_FIELD_SCORE: Final = 0.75
+"""The score of choosing no field. One sign in favour of a field is worth 1, and so beats it."""
+_LINK_WEIGHT: Final = 4
+"""If reads return what was written, that counts as much as fitting names for both fields."""
 
 
 class _Operations:
@@ -82,9 +86,9 @@ def _guess_element(guesses: Guesses) -> None:
     """Take the last segment of the path as the element of a set."""
     segments = [one for one in guesses.list_free() if is_in_url(one, guesses)]
     paths = [one for one in segments if len(set(one.at(guesses.calls))) > 1]
-    last = [one for one in segments if paths and one.path[:-1] == paths[0].path[:-1]][-1:]
-    if last and last[0].share_filled(guesses.calls) == 1:
-        guesses.arguments = dict.fromkeys(guesses.meanings, last[0])
+    siblings = [one for one in segments if paths and one.path[:-1] == paths[0].path[:-1]]
+    if siblings and siblings[-1].share_filled(guesses.calls) == 1:
+        guesses.arguments = dict.fromkeys(guesses.meanings, siblings[-1])
     else:
         guesses.questions.append("Which field names the object? None was recognised.")
     outcome = guesses.roles.get("outcome")
@@ -104,10 +108,8 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
         values = collect_values(written, operations.writes)
         repeated = set(values) & set(collect_values(read, operations.reads))
         is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))
-        questions = guesses.questions if is_evident else guesses.unanswered
-        questions.append(
-            f"Is {written.name} the value that is written, and {read.name} the one that is read?"
-        )
+        question = f"Is {written.name} the value that is written, and {read.name} the one that is read?"
+        guesses.add_question(question, is_evident=bool(is_evident))
     for name, function in guesses.meanings.items():
         if _returns_value(function) and read is not None:
             guesses.results[name] = read
@@ -127,9 +129,8 @@ def collect_values(field: Field, rows: Sequence[int]) -> list[str]:
 def _is_determined(field: Field, other: Field, guesses: Guesses) -> bool:
     """Return whether the field varies, but only with another field that has far fewer values than calls."""
     texts, others = field.at(guesses.calls), other.at(guesses.calls)
-    count = len(set(others))
     is_plain = not field.role and len(set(texts)) > 1
-    return is_plain and len(set(zip(texts, others, strict=True))) == count <= len(texts) / 2
+    return is_plain and determines(others, texts) and len(set(others)) <= len(texts) / 2
 
 
 def _list_candidates(operations: _Operations) -> tuple[Candidates, Candidates]:
@@ -173,28 +174,34 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
         read = {field: values for field, values in read.items() if any(map(_NUMBER.fullmatch, values))}
 
     def score(field: Field | None, role: str, others: Sequence[int]) -> float:
+        """Score a field for a role by its name, and by being empty in the records of the other role."""
         if field is None:
-            return _MIN_SCORE / 2
-        is_suggested = field.words & _VALUE_WORDS or (role == "result" and field.is_reply)
-        name = 2 if field.role in (role, "value") else 1 if is_suggested else 0
-        name = name or (not writes and field.words == {"id"})
-        is_selective = bool(others) and not field.share_filled(others)
-        return name + is_selective - field.is_group / 4 - len(field.path) / 100
+            return _NO_FIELD_SCORE
+        is_generated_id = not writes and field.words == {"id"}
+        points = 0.0
+        if field.role in (role, "value"):
+            points += 2
+        elif field.words & _VALUE_WORDS or (role == "result" and field.is_reply) or is_generated_id:
+            points += 1
+        if others and not field.share_filled(others):
+            points += 1
+        if field.is_group:
+            points -= 0.25
+        return points - len(field.path) / 100  # the depth only breaks ties
 
     def link(argument: Field | None, result: Field | None) -> float:
-        """Return 1 if each write has a value of its own, and each value that is read was written."""
+        """Score from 0 to 1 how far each write has its own value, and each value read was written."""
         if argument is None or result is None or len(written[argument]) < 2:
             return 0
         variety: float = min(len(written[argument]) / len(writes), 1) ** 0.5
         return variety * len(read[result] & written[argument]) / max(len(read[result]), 1)
 
+    def score_pair(argument: Field | None, result: Field | None) -> float:
+        linked = _LINK_WEIGHT * link(argument, result)
+        return linked + score(argument, "argument", reads) + score(result, "result", writes)
+
     pairs = list(product([None, *written], [None, *read]))
-    argument, result = max(
-        pairs,
-        key=lambda pair: (
-            4 * link(*pair) + score(pair[0], "argument", reads) + score(pair[1], "result", writes)
-        ),
-    )
+    argument, result = max(pairs, key=lambda pair: score_pair(*pair))
     rival, _ = max(pairs, key=lambda pair: link(*pair))
     if argument and rival and argument is result and _may_be_key(argument, rival, operations):
         guesses.unanswered.append(
@@ -222,7 +229,7 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
     shared = guesses.arguments.pop(name, None)
     shared = shared if isinstance(shared, Field) and shared.share_filled(calls) > 0.5 else None
     own = operations.list_own_fields(function, guesses.calls)
-    flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*FLAGS, ""}]
+    flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*_FLAGS, ""}]
     operands = [field for field in own if field not in flags or field.words & (_FIRST_WORDS | _AMOUNT_WORDS)]
     argument = _build_argument(function, shared, operands, calls)
     if argument is not None:
@@ -240,6 +247,7 @@ def _build_argument(
 ) -> Source | None:
     """Return the source of a function's argument, from the usual field of values and its own fields."""
     is_compound = shared is not None and isinstance(parse_value(shared.cells[calls[0]]), list | tuple | dict)
+    # the old value of a cas, and the source of a transfer, come first
     fields = sorted(
         dict.fromkeys([*own, *filter(None, [shared])]), key=lambda field: not field.words & _FIRST_WORDS
     )
@@ -258,21 +266,15 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
     returns = operations.select(guesses.returns, lambda other: other == function)
     shared = [field for field in guesses.results.values() if field is not guesses.arguments.get(name)]
     named = [field for field in guesses.list_free() if field.role == "result" or field.words & _REPLY_WORDS]
+    argument = guesses.arguments.get(name)
+    operands = argument if isinstance(argument, tuple) else ()
     for field in (*shared, *named, *operations.list_own_fields(function, guesses.returns)):
         texts = {text.lower() for text in field.at(returns)} - {""}
-        if (
-            texts
-            and texts <= FLAGS
-            and not any(field is one for one in _list_parts(guesses.arguments.get(name)))
-        ):
+        if texts and texts <= _FLAGS and field not in operands:
             guesses.results[name] = field
             if field.role != "result":
                 guesses.questions.append(f"Is {field.name} the result of {name}?")
             return
-
-
-def _list_parts(source: Source | None) -> Sequence[Field]:
-    return source if isinstance(source, tuple) else ()
 
 
 def is_in_url(field: Field, guesses: Guesses) -> bool:
@@ -300,10 +302,13 @@ def guess_condition(guesses: Guesses) -> None:
     for field in own:
         values = collect_values(field, writes)
         texts = {text.lower() for text in field.at(writes)} - {""}
-        needed = 0 if field.words & _EXPECTED else _MOSTLY * len(values)
-        is_expected = not (needed and texts <= FLAGS) and sum(value in written for value in values) > needed
+        repeated = sum(value in written for value in values)
+        if field.words & _EXPECTED:
+            is_expected = repeated > 0
+        else:  # a flag of 0 and 1 may repeat written values by chance
+            is_expected = repeated > _MOSTLY * len(values) and not texts <= _FLAGS
         is_echo = all(
-            text in ("", own) for text, own in zip(field.at(writes), argument.at(writes), strict=True)
+            text in ("", new) for text, new in zip(field.at(writes), argument.at(writes), strict=True)
         )
         is_absent = (
             len(texts) == 1
@@ -320,4 +325,4 @@ def guess_condition(guesses: Guesses) -> None:
 
 
 def _is_flag(field: Field, rows: list[int]) -> bool:
-    return field.share_filled(rows) > 0.5 and {text.lower() for text in field.at(rows)} <= {*FLAGS, ""}
+    return field.share_filled(rows) > 0.5 and {text.lower() for text in field.at(rows)} <= {*_FLAGS, ""}

@@ -20,7 +20,7 @@ from dscheck.histories.mappings.fields import FieldPath, parse_value
 FUNCTION_NAME: Final = "read_record"
 _WIDTH: Final = 100
 _RESERVED_NAMES: Final = (
-    "record function argument result status message mapping fields_of parse_value parse read_record"
+    "record function argument result status message mapping fields_of parse_value parse read_record str"
 )
 _OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
 _HEADER: Final = (
@@ -36,7 +36,9 @@ def write_code(guesses: Guesses) -> tuple[str, list[str]]:
 
 def write_comments(questions: Sequence[str], unread: Sequence[str]) -> str:
     """Return the comments that a draft begins with."""
-    lines = [_HEADER, *(("#", "# Open questions:") if questions else ())]
+    lines = [_HEADER]
+    if questions:
+        lines += ["#", "# Open questions:"]
     for question in questions:
         lines += _comment(question, "# - ", "#   ")
     if unread:
@@ -74,21 +76,12 @@ class _Writer:
         self._nulls = self._find_nulls()
 
     def write(self) -> str:
-        guesses = self._guesses
+        # The body comes first, since writing it adds variables and questions.
         body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
-        options = {**({"records": guesses.sample.records} if guesses.sample.records else {}), **guesses.units}
-        keywords = ", ".join(f"{name}={_quote(value)}" for name, value in options.items())
-        if copies := [field.name for field in guesses.copies if self._is_listed(field)]:
-            keywords += f"{', ' if keywords else ''}ignore={_quote_all(copies)}"
-        if guesses.unanswered:
-            questions = "".join(f"        {_quote(question)},\n" for question in guesses.unanswered)
-            remark = "# The verdict is undecided until you have answered these, and removed them."
-            keywords = f"\n    {keywords}," if keywords else ""
-            keywords += f"\n    {remark}\n    unanswered=[\n{questions}    ],\n"
         code = [
             *self._iter_definitions(),
             "",
-            f"@mapping({keywords})" if keywords else "@mapping",
+            self._write_decorator(),
             f"def {FUNCTION_NAME}(record):",
             *(f"    {line}" for line in (*self._assignments, *body)),
         ]
@@ -96,6 +89,24 @@ class _Writer:
         imported = [name for name in names if any(re.search(rf"\b{name}\b", line) for line in code)]
         lines = [f"from dscheck import {', '.join(imported)}", "", *code]
         return "\n".join(lines) + "\n"
+
+    def _write_decorator(self) -> str:
+        guesses = self._guesses
+        options = [f"records={_quote(guesses.sample.records)}"] if guesses.sample.records else []
+        options += [f"{name}={_quote(unit)}" for name, unit in guesses.units.items()]
+        if copies := [field.name for field in guesses.copies if self._is_listed(field)]:
+            options.append(f"ignore={_quote_all(copies)}")
+        keywords = ", ".join(options)
+        if not guesses.unanswered:
+            return f"@mapping({keywords})" if keywords else "@mapping"
+        lines = [f"    {keywords},"] if keywords else []
+        lines += [
+            "    # The verdict is undecided until you have answered these, and removed them.",
+            "    unanswered=[",
+            *(f"        {_quote(question)}," for question in guesses.unanswered),
+            "    ],",
+        ]
+        return "\n".join(["@mapping(", *lines, ")"])
 
     def list_unread(self) -> list[str]:
         return [
@@ -149,17 +160,14 @@ class _Writer:
             owner = self._name_variable(path[:-1])
             name = re.sub(r"\W+", "_", str(path[-1]), flags=re.ASCII).strip("_").lower()[:30]
             name = name if name[:1].isalpha() else f"{owner}_{name}"
-            while keyword.iskeyword(name) or name in (
-                *_RESERVED_NAMES.split(),
-                "str",
-                *self._variables.values(),
-            ):
+            taken = {*_RESERVED_NAMES.split(), *self._variables.values()}
+            while keyword.iskeyword(name) or name in taken:
                 name += "_"
             self._variables[path] = name
             self._assignments.append(f"{name} = fields_of({owner}, {_quote(path[-1])})")
         return self._variables[path]
 
-    def _get(self, field: Field) -> str:
+    def _write_access(self, field: Field) -> str:
         self._used.append(field)
         if field.instant:
             seconds, nanoseconds = (
@@ -170,27 +178,26 @@ class _Writer:
         is_item = self._guesses.sample.has_list_records and len(field.path) == 1
         return f"{owner}[{name}]" if is_item else f"{owner}.get({name})"
 
-    def _get_text(self, field: Field) -> str:
+    def _write_text(self, field: Field) -> str:
         is_text = all(isinstance(cell, str | None) for cell in field.cells)
-        return self._get(field) if is_text else f"str({self._get(field)})"
+        return self._write_access(field) if is_text else f"str({self._write_access(field)})"
 
-    def _get_optional(self, field: Field) -> str:
+    def _write_optional(self, field: Field) -> str:
         """Return the code for a field in which a dash means that there is nothing."""
-        code = self._get(field)
+        code = self._write_access(field)
         if field.has_decimal_commas:
             return f'{code} and {code}.replace(",", ".")'
         return f'None if {code} == "-" else {code}' if "-" in field.cells else code
 
-    def _get_value(self, source: Source) -> str:
+    def _write_value(self, source: Source) -> str:
         if isinstance(source, Mapping):
-            return (
-                f"{{{', '.join(f'{_quote(name)}: {self._get_value(one)}' for name, one in source.items())}}}"
-            )
+            entries = (f"{_quote(name)}: {self._write_value(one)}" for name, one in source.items())
+            return "{" + ", ".join(entries) + "}"
         if isinstance(source, tuple):
-            return f"({', '.join(map(self._get_value, source))})"
+            return f"({', '.join(map(self._write_value, source))})"
         if not any(isinstance(cell, str) for cell in source.cells):
-            return self._get(source)
-        return f"{'parse' if self._nulls else 'parse_value'}({self._get(source)})"
+            return self._write_access(source)
+        return f"{'parse' if self._nulls else 'parse_value'}({self._write_access(source)})"
 
     def _iter_function(self) -> Iterator[str]:
         """Yield the code that finds the function, and passes over the records that are no operations."""
@@ -198,8 +205,9 @@ class _Writer:
         if field is None:
             yield 'function = "txn"' if "micro" in self._roles else "function = None  # which field is it?"
             return
-        yield f"function = FUNCTIONS.get({self._get_text(field)})"
+        yield f"function = FUNCTIONS.get({self._write_text(field)})"
         yield "if function is None:"
+        # Such a record may be an unknown operation, if it has a field that only operations have.
         operands = (*self._guesses.iter_value_fields(), *filter(None, [self._roles.get("key")]))
         operand = next((one for one in reversed(operands) if one.words and not one.overlaps(field)), None)
         rows = sorted({*range(self._guesses.sample.size)} - {*self._guesses.calls, *self._guesses.returns})
@@ -214,7 +222,8 @@ class _Writer:
             self._guesses.unanswered.append(question)
         operand = duration if duration and duration.words and not duration.share_filled(rows) else operand
         if operand is not None and not operand.share_filled(rows):
-            yield f"    return None if {self._get(operand)} else []  # None: unknown; []: no operation"
+            code = self._write_access(operand)
+            yield f"    return None if {code} else []  # None: unknown; []: no operation"
         elif rows:
             self._guesses.questions.append("Are the records without one of the FUNCTIONS all no operations?")
             yield "    return []"
@@ -225,7 +234,7 @@ class _Writer:
         """Yield the code that sets the argument or the result, by function."""
         by_code: dict[str, list[str]] = {}
         for name, source in sources.items():
-            by_code.setdefault(self._get_value(source), []).append(name)
+            by_code.setdefault(self._write_value(source), []).append(name)
         yield f"{variable} = ..."
         for code, names in by_code.items():
             yield f"if function in {_quote_all(names)}:"
@@ -233,7 +242,7 @@ class _Writer:
 
     def _list_keywords(self, roles: Iterable[str]) -> list[str]:
         return [
-            f"{role}={self._get_value(field) if role == 'micro' else self._get_optional(field)}"
+            f"{role}={self._write_value(field) if role == 'micro' else self._write_optional(field)}"
             for role in roles
             if (field := self._roles.get(role))
         ]
@@ -241,10 +250,11 @@ class _Writer:
     def _list_outcome(self) -> list[str]:
         """Return the keywords of the outcome. One that is false may have failed, or found nothing."""
         if reply := self._guesses.reply:
-            return [f"error={self._get(reply.field)} if {self._get_text(reply.marker)} in FAILURES else None"]
+            error, marker = self._write_access(reply.field), self._write_text(reply.marker)
+            return [f"error={error} if {marker} in FAILURES else None"]
         if not self._guesses.outcomes:
             return self._list_keywords(("outcome", "error"))
-        assignment = f"status = {self._get(self._roles['outcome'])}"
+        assignment = f"status = {self._write_access(self._roles['outcome'])}"
         self._assignments.append(assignment)
         is_blank = f"status in {_quote_all(_list_blanks(self._roles['outcome']))}"
         outcome = f'outcome=OUTCOMES.get("" if {is_blank} else str(status), False)'
@@ -274,18 +284,18 @@ class _Writer:
     def _iter_condition(self) -> Iterator[str]:
         if (condition := self._guesses.condition) is None:
             return
-        is_set = f"{self._get(condition.field)} not in {_quote_all(_list_blanks(condition.field))}"
-        expected = self._get_value(condition.field) if condition.is_expected_value else "None"
+        is_set = f"{self._write_access(condition.field)} not in {_quote_all(_list_blanks(condition.field))}"
+        expected = self._write_value(condition.field) if condition.is_expected_value else "None"
         yield f"if function == {_quote(condition.function)} and {is_set}:"
         yield f'    function, argument = "cas", ({expected}, argument)'
         if condition.result is not None:
-            yield f'    result = {self._get_value(condition.result)} in (True, 1, "t")'
+            yield f'    result = {self._write_value(condition.result)} in (True, 1, "t")'
 
     def _iter_events(self) -> Iterator[str]:
         guesses, shared = self._guesses, ("process", "id", "time", "micro")
         results = [*guesses.results.values()]
-        yield f"if {self._get_text(self._roles['event'])} in {_quote_all(guesses.return_words)}:"
-        result = self._get_value(max(results, key=results.count)) if results else "None"
+        yield f"if {self._write_text(self._roles['event'])} in {_quote_all(guesses.return_words)}:"
+        result = self._write_value(max(results, key=results.count)) if results else "None"
         keywords = [*self._list_keywords(shared), *self._list_outcome()]
         yield from (f"    {line}" for line in _format_call("Return", [result, *keywords]))
         yield from self._iter_function()

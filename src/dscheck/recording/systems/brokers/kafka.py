@@ -151,7 +151,8 @@ class KafkaSession(Session):
         protocol.send_request(attrgetter(statement)(self._kafka.protocol)(*values, version=4))
         self._socket.sendall(protocol.send_bytes())
         while data := self._socket.recv(_FETCH_BYTES):
-            for _, response in protocol.receive_bytes(data):
+            if responses := protocol.receive_bytes(data):
+                _, response = responses[0]
                 return response
         raise ConnectionError("the node closed the connection")
 

@@ -122,11 +122,10 @@ class RabbitMQ(System):
     def _eval_erlang(self, code: str) -> str:
         """Run Erlang code against the first node, and return its `Result`, or an empty string on timeout."""
         host = self.network.hosts[0]
-        command: list[str | Path] = [
-            *(find_program("erl", package="erlang-base"), "-noinput", "-hidden", "-dist_listen", "false"),
-            *("-name", f"dscheck@{host.address}", *_ERLANG_FLAGS.split(), *self._cluster_flags.split()),
-            *("-eval", f"Node = '{self._nodes[0]}', {code}, io:write(Result), halt()."),
-        ]
+        command: list[str | Path] = [find_program("erl", package="erlang-base")]
+        command += ["-noinput", "-hidden", "-dist_listen", "false", "-name", f"dscheck@{host.address}"]
+        command += [*_ERLANG_FLAGS.split(), *self._cluster_flags.split()]
+        command += ["-eval", f"Node = '{self._nodes[0]}', {code}, io:write(Result), halt()."]
         with suppress(subprocess.TimeoutExpired):
             process = host.run(
                 lambda: subprocess.run(command, capture_output=True, timeout=_ADMIN_TIMEOUT_SECONDS)

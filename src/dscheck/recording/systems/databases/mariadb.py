@@ -27,12 +27,10 @@ _ABORT_CODES: Final = frozenset({1213, 1205, 1020})
 """Deadlock, lock wait timeout, record changed since last read. Nothing is committed."""
 _READ_ONLY_CODES: Final = frozenset({1290, 1836})
 _INVALID: Final = frozenset(
-    {
-        *(1049, 1051, 1052, 1054, 1066, 1072, 1109, 1176, 1193, 1305, 1630),  # unknown or ambiguous names
-        *(1110, 1136, 1222, 1241, 1318, 1364, 1582, 4078),  # wrong columns, operands or arguments
-        *(1093, 1096, 1111, 1221, 1235, 1248),  # constructs that are not allowed there
-        *(1044, 1142, 1143, 1227, 1370),  # missing privileges
-    }
+    {1049, 1051, 1052, 1054, 1066, 1072, 1109, 1176, 1193, 1305, 1630}  # unknown or ambiguous names
+    | {1110, 1136, 1222, 1241, 1318, 1364, 1582, 4078}  # wrong columns, operands or arguments
+    | {1093, 1096, 1111, 1221, 1235, 1248}  # constructs that are not allowed there
+    | {1044, 1142, 1143, 1227, 1370}  # missing privileges
 )
 """Errors in a statement that PyMySQL does not raise as ProgrammingError."""
 _CONNECT_TIMEOUT_SECONDS: Final = 5
@@ -112,7 +110,8 @@ class MariaDB(DatabaseServer):
     def _init_data_folder(self, server: Path, data: Path) -> list[str]:
         """Create the system tables, and return the first options of the server."""
         options = [*self._list_folder_options(data), "--innodb-log-file-size=16M"]
-        options += [] if self.syncs else ["--debug-no-sync"]  # ready after one second instead of five
+        if not self.syncs:
+            options.append("--debug-no-sync")  # ready after one second instead of five
         install = _PROGRAM.find_companion("mariadb-install-db", server)
         # The script splits this path at spaces. The server resolves a relative one in its data folder.
         arguments = ["--tmpdir=." if option.startswith("--tmpdir=") else option for option in options]
@@ -276,6 +275,7 @@ class MySQL(MariaDB):
         options = [*self._list_folder_options(data), "--innodb-buffer-pool-size=64M"]
         options += ["--loose-innodb-redo-log-capacity=16M", "--performance-schema=OFF", "--skip-log-bin"]
         options += ["--auto-generate-certs=OFF", "--loose-sha256-password-auto-generate-rsa-keys=OFF"]
-        options += [] if self.syncs else ["--innodb-flush-method=nosync"]
+        if not self.syncs:
+            options.append("--innodb-flush-method=nosync")
         run_setup_command([server, *options, "--initialize-insecure"], user="mysql")
         return [*options, "--loose-mysqlx=OFF"]  # the X plugin would listen on all interfaces

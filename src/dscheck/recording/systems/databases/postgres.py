@@ -207,7 +207,12 @@ def require_one_transaction(text: str) -> None:
 
 
 def create_pinned_cursor_class(psycopg: Any, schema: str) -> type:
-    """Return a cursor class whose statements all resolve unqualified names in `schema` alone."""
+    """Return a cursor class whose statements all resolve unqualified names in `schema` alone.
+
+    A connection pooler ignores or rejects start-up options, may run each transaction on another server
+    connection, and hands session settings on to other clients. So the `search_path` is set with SET LOCAL, in
+    the same message as each statement.
+    """
     settings = (f"SET LOCAL search_path = {schema}, pg_temp;", f"SET LOCAL application_name = {schema};")
 
     def execute(cursor: Any, query: str, params: Any = None) -> Any:

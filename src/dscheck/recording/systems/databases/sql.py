@@ -261,9 +261,11 @@ class SqlSession(Session):
         rows = self.run(f"SELECT id FROM {self._jobs} ORDER BY id LIMIT 1 {self.database.skip_locked}")
         if not rows and self.run(f"SELECT id FROM {self._jobs} LIMIT 1"):
             raise NoEffect("all remaining jobs are held by other clients")
-        for (job,) in rows:
-            self.run(f"DELETE FROM {self._jobs} WHERE id = ?", job)
-        return rows[0][0] if rows else None
+        if not rows:
+            return None
+        [[job]] = rows
+        self.run(f"DELETE FROM {self._jobs} WHERE id = ?", job)
+        return int(job)
 
     def send(self, value: int) -> int:
         """Append a record. Under weak isolation, two clients can be given the same offset."""

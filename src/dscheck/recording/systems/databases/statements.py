@@ -29,7 +29,7 @@ def to_format_style(statement: str, quoted: re.Pattern[str]) -> str:
     The driver's own style keeps working: `%%` is one per cent sign, and without any `?`, `%s` is a value.
     """
     edges = [0, *(edge for match in quoted.finditer(statement) for edge in match.span()), len(statement)]
-    parts = [statement[start:end] for start, end in pairwise(edges)]
+    parts = [statement[start:end] for start, end in pairwise(edges)]  # code and quoted text alternate
     has_placeholders = any("?" in code for code in parts[::2])
     in_code = "%%?" if has_placeholders else r"%%|%(?![sbt]\b)"
     parts[::2] = [re.sub(in_code, "%%", code).replace("?", "%s") for code in parts[::2]]
@@ -37,19 +37,19 @@ def to_format_style(statement: str, quoted: re.Pattern[str]) -> str:
     return "".join(parts)
 
 
-_CHANGE: Final = re.compile(
+_SCHEMA_CHANGE: Final = re.compile(
     r"(?:\A|;)\s*+(?:USE\b|SET\s++(?:(?:LOCAL|SESSION)\s++)?(?:\"?search_path|SCHEMA)\b)"
     r"|\bset_config\s*+\(\s*+'search_path'",
     re.IGNORECASE,
 )
-_NAMES: Final = ("'search_path'", '"search_path"')
+_QUOTED_SEARCH_PATH: Final = ("'search_path'", '"search_path"')
 
 
 @lru_cache(maxsize=256)
 def refuse_schema_change(statement: str, quoted: re.Pattern[str]) -> None:
     """Raise DscheckError if the statement sets the schema; `quoted` matches strings and comments."""
-    code = quoted.sub(lambda text: text[0] if text[0].lower() in _NAMES else " ", statement)
-    if match := _CHANGE.search(code):
+    code = quoted.sub(lambda text: text[0] if text[0].lower() in _QUOTED_SEARCH_PATH else " ", statement)
+    if match := _SCHEMA_CHANGE.search(code):
         raise DscheckError(
             f"the workload runs `{match[0].lstrip(';').strip()} ...`, after which unqualified names would "
             "refer to your own tables: remove it, and qualify the names of your own tables with their schema"

@@ -105,7 +105,8 @@ class Redis(System):
         announcements = (f"{announce}-ip {host.address}", f"{announce}-port {host.reached_at(port)}")
         (folder / "settings").write_text("\n".join((*basics, *announcements, *settings, "")), "utf-8")
         command: list[str | Path] = [self._server_path, folder / "settings"]
-        command += ["--sentinel"] if executable == "redis-sentinel" else []
+        if executable == "redis-sentinel":
+            command.append("--sentinel")
         return Server(command, self.folder / f"{name}.log", host=host)
 
     @cached_property
@@ -171,6 +172,7 @@ class Redis(System):
             primaries = [node for node in nodes if _try_command(connect, node, "SCAN", "0", "COUNT", "1")]
             return primaries[0] if len(primaries) == 1 and all(map(self.answers, nodes)) else None
         roles = [_try_command(self.connect_locally, node, "ROLE") or [""] for node in range(len(self.ports))]
+        # a replica replies with "slave", the host and the port of its primary, and the state of its link
         links = [role[3] if role[0] == "slave" else role[0] for role in roles]
         is_healthy = sorted(links) == ["connected"] * (len(links) - 1) + ["master"]
         return links.index("master") if is_healthy else None
@@ -344,9 +346,13 @@ class RedisSession(Consumer):
         new = self._write(
             "XREADGROUP", "GROUP", _WORKERS, "worker", "COUNT", 1, "STREAMS", self._key(_JOBS), ">"
         )
-        claim = ("XAUTOCLAIM", self._key(_JOBS), _WORKERS, "worker", _REDELIVERY_MS, 0, "COUNT", 1)
-        overdue = [] if new else self._write(*claim)[1]
-        for entry_id, (_, job) in new[0][1] if new else overdue:
+        if new:
+            _stream, entries = new[0]
+        else:  # take over a job that another client has held for too long
+            claim = ("XAUTOCLAIM", self._key(_JOBS), _WORKERS, "worker", _REDELIVERY_MS, 0, "COUNT", 1)
+            _cursor, entries, *_ = self._write(*claim)
+        if entries:
+            entry_id, (_field, job) = entries[0]
             return int(job), entry_id
         if self._write("XLEN", self._key(_JOBS)):
             raise NoEffect("all remaining jobs are held by other clients")

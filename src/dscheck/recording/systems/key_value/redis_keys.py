@@ -28,7 +28,9 @@ class RedisKeys(KeySpace):
     """The run's keys are found with SCAN, which does not block the server as KEYS does."""
 
     def __init__(self, url: str, name: str) -> None:
-        variables = ("REDISCLI_AUTH", "VALKEYCLI_AUTH")[:: -1 if url.lower().startswith("valkey") else 1]
+        variables = ["REDISCLI_AUTH", "VALKEYCLI_AUTH"]
+        if url.lower().startswith("valkey"):
+            variables.reverse()
         password = next(filter(None, map(os.environ.get, variables)), "")
         super().__init__(url, parse_endpoints(url, 6379, {"password": password}), name)
         self._variable = variables[0]

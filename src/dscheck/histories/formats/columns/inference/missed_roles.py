@@ -90,7 +90,8 @@ def check_thread_id(table: Table) -> None:
         process = table.fields["process"].cells
         order = np.argsort(process.codes, kind="stable")
         changes = (np.diff(process.codes[order]) != 0) | (np.diff(column.cells.codes[order]) != 0)
-        if len(process.distinct) < changes.sum() + 1 == count:
+        runs = changes.sum() + 1  # of consecutive rows with the same process and id
+        if runs == count and count > len(process.distinct):
             return
     fix = f"use {{columns=process={column.header}}} or {{columns=transaction={column.header}}}"
     raise HistoryError(f"the column {column.header!r} may be a thread or a transaction", fix=fix)
@@ -104,14 +105,18 @@ def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
         yield from (
             _iter_scope_questions(table, unused) if table.has("key") else _iter_key_questions(table, unused)
         )
-    for column in () if table.has("transaction") or "transaction" in table.named else unused:
+    if table.has("transaction") or "transaction" in table.named:
+        return
+    rows_per_operation = 2 if table.has("event") else 1
+    for column in unused:
         if column.names & _TRANSACTIONS and not column.names & _ATTRIBUTES:
             rows = column.filled & table.calls.mark_named()
-            if rows.sum() > count_groups(column.cells.codes[rows]) * (2 if table.has("event") else 1):
+            if rows.sum() > count_groups(column.cells.codes[rows]) * rows_per_operation:
                 yield _ask_role(column, "transaction")
 
 
 def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
+    """Ask about each column such as `tenant` in which one key has several cells."""
     key = table.fields["key"]
     for column in unused:
         if column.names & _SCOPES and column.names - {"id", "name"} <= _SCOPES:
@@ -124,6 +129,7 @@ def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
 
 
 def _iter_key_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
+    """In a table without keys, ask for them if a function needs one, or if a header suggests one."""
     unused = [column for column in unused if "duration" not in assign_roles([column.header], {}).columns]
     needing_keys = declared_functions("kv").keys() - _list_functions(_KEYLESS_TYPES)
     functions = sorted(name for name, one in table.calls.declared.items() if one.name in needing_keys)
@@ -154,7 +160,7 @@ def check_arguments(table: Table, calls: Mask, unused: Sequence[Field]) -> None:
     """Raise HistoryError if one of the `calls` lacks its argument, or has its parts in several columns."""
     rows = calls & table.calls.mark(lambda function: function.argument in _COMPOUND_ARGUMENTS)
     if rows.any():
-        row, arguments = int(np.argmax(rows)), table.fields.get("argument") or table.fields.get("value")
+        row, arguments = int(np.argmax(rows)), table.argument_field
         parts = ", ".join(one.header for one in unused if one.filled[rows].all() and not one.filled.all())
         if parts and not (arguments and _is_compound(arguments.cells[row])):
             problem = f"the argument of {table.calls.names[row]} has several parts, perhaps in {parts}"
@@ -180,7 +186,7 @@ def check_missing_keys(table: Table, kind: RowKind, calls: Mask) -> None:
         keyed = _list_functions(("kv", *_KEYLESS_TYPES))
         needs_key = calls & table.calls.mark(lambda function: function.name in keyed)
     if table.calls.has("transfer"):  # a bank's read is about all accounts, and returns no single value
-        results = table.fields.get("result") or table.fields.get("value")
+        results = table.result_field
         is_single = results.filled & ~results.cells.map(_is_compound, np.bool_) if results else np.False_
         needs_key &= is_single | ~table.calls.mark(returns_value)
     fix = f"add it, or confirm with {{columns=key={key.header}}} that such rows act on a separate object"

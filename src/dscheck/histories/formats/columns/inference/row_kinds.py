@@ -135,10 +135,12 @@ def _has_paired_rows(table: Table, cells: Column) -> bool:
         return False
     process = table.fields["process"].cells.codes
     order = np.argsort(process, kind="stable")
+    # pair the first row of each process with its second, the third with the fourth, and so on
     position = np.arange(len(order)) - np.searchsorted(process[order], process[order])
     odd = np.flatnonzero(position % 2)
     firsts, seconds = order[odd - 1], order[odd]
     calls, returns = (set(np.flatnonzero(np.bincount(cells.codes[rows]))) for rows in (firsts, seconds))
+    # the words of calls and of returns must differ, and must repeat
     if calls & returns or max(len(calls), len(returns)) >= len(odd):
         return False
     for role in filter(table.has, ("function", "key", "value", "argument")):
@@ -200,6 +202,7 @@ def _iter_transaction_ids(table: Table) -> Iterator[Any]:
     for row, (process, marker, cell) in enumerate(rows, 1):
         number = cell
         if is_empty(cell):
+            # a rollback directly after a commit belongs to the transaction whose commit failed
             enclosing = current.get(process, committed.get(process) if marker == "abort" else None)
             number = f"{DERIVED_ID}{row}" if marker == "begin" or enclosing is None else enclosing
         committed[process] = number if marker == "commit" else None

@@ -66,7 +66,7 @@ class Schema:
 
 
 def infer_schema(table: Table) -> Schema:
-    """Raises OpenQuestions with everything that is ambiguous or missing."""
+    """Decide what the rows and columns mean. Raises OpenQuestions with all that is ambiguous or missing."""
     questions = Questions()
     table = _rename_functions(table)
     may_overlap = table.is_exact or has_row_ids(table)
@@ -119,7 +119,9 @@ def _infer_roles(table: Table, questions: Questions) -> Table:
     for infer in (with_event_column, with_outcome_column, with_call_ids, with_transaction_ids):
         with questions.collect():
             table = infer(table)
-    for index in () if "final" in table.named else table.roles.find_unused(table.roles.columns):
+    if "final" in table.named:
+        return table
+    for index in table.roles.find_unused(table.roles.columns):
         column = table.all_fields[index]
         if column.header in ("final", "final_read") and column.vocabulary <= BINARY.keys():
             return table.with_role("final", index)
@@ -127,6 +129,7 @@ def _infer_roles(table: Table, questions: Questions) -> Table:
 
 
 def _list_used_roles(table: Table, kind: RowKind) -> set[str]:
+    """Return the roles that this kind of rows uses. The columns of other roles count as unused."""
     used = _COMMON_ROLES | _OWN_ROLES[kind]
     if table.has("argument", "result") and not table.is_exact:
         used -= {"value"}
@@ -199,7 +202,7 @@ def _check_rows(
             missed_roles.check_thread_id(table)
     questions.add(missed_roles.iter_column_questions(table, unused))
     with questions.collect():
-        table.syntax.make_parser("value")
+        table.syntax.make_parser("value")  # raises if the spelling of values is ambiguous
         if not table.is_exact:
             missed_roles.check_value_and_result(table)
     if not table.has("function"):
@@ -219,11 +222,15 @@ def _check_rows(
 
 def _merge_event(own: Status | None, event: Status | None) -> Status | None:
     """Return the status of the event column, unless that is OK or the row's own status is UNKNOWN."""
-    return own if event is None or (event is Status.OK and own) or own is Status.UNKNOWN else event
+    if event is None or own is Status.UNKNOWN:
+        return own
+    return own if own and event is Status.OK else event
 
 
 def _iter_role_guesses(table: Table) -> Iterator[Guess]:
-    for role, _ in () if table.is_exact else sorted(table.roles.columns.items(), key=lambda pair: pair[1]):
+    if table.is_exact:
+        return
+    for role in sorted(table.roles.columns, key=lambda role: table.roles.columns[role]):
         yield Guess(role, table.roles.header(role), "--columns")
 
 

@@ -51,7 +51,7 @@ _EPOCH: Final = date(1970, 1, 1)
 _LEAP_YEAR: Final = 1972
 """Stands for a missing year, so that February 29 is valid."""
 _HALF_DAY: Final = 12 * 3600
-_HALF_YEAR: Final = timedelta(183)
+_HALF_YEAR: Final = timedelta(days=183)
 _NANOSECONDS: Final = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
 _DURATION_UNITS: Final = {**_NANOSECONDS, "m": 60 * 10**9, "h": 3600 * 10**9}
 _DURATION_PART: Final = re.compile(rf"([0-9]{{1,19}}(?:\.[0-9]{{1,19}})?) ?({'|'.join(_DURATION_UNITS)})")
@@ -73,9 +73,12 @@ class _Parts(NamedTuple):
     seconds: int
     """Since midnight."""
     has_seconds: bool
-    digits: str
+    fraction: str
+    """Of a second, such as ".25"; or empty."""
     offset: str
+    """Such as "+01:00"; or empty."""
     zone: str
+    """The name of the time zone, or empty."""
 
 
 def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]:
@@ -94,21 +97,24 @@ def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]
     if " m=" in first:
         guesses["clock"] = "wall (not m=)"
     examples = {parts.day: text for text, parts in parsed.items()}
-    days, midnight = _parse_days(examples, guesses), 0
+    days = _parse_days(examples, guesses)
+    next_day_below = 0
     if "" in days:
         if len(days) > 1:
             raise DateError(examples[""], "has no date, but other times do")
-        midnight = _find_midnight([parsed[text].seconds for text in texts if text in parsed], first)
-        guesses["times of day"] = "across one midnight" if midnight else "of one day"
+        next_day_below = _find_next_day_limit(
+            [parsed[text].seconds for text in texts if text in parsed], first
+        )
+        guesses["times of day"] = "across one midnight" if next_day_below else "of one day"
     has_one_zone = len({(parts.offset, parts.zone) for parts in parsed.values()}) == 1
     rewritten = {}
     for text, parts in parsed.items():
         if day := days[parts.day]:
-            local = datetime(day.year, day.month, day.day) + timedelta(
-                parts.seconds < midnight, parts.seconds
-            )
+            local = datetime(day.year, day.month, day.day) + timedelta(seconds=parts.seconds)
+            if parts.seconds < next_day_below:
+                local += timedelta(days=1)
             offset = parts.offset or _find_offset(text, local, parts.zone, is_only_zone=has_one_zone)
-            rewritten[text] = f"{local.isoformat()}{'.' * bool(parts.digits)}{parts.digits}{offset}"
+            rewritten[text] = f"{local.isoformat()}{parts.fraction}{offset}"
     return rewritten, guesses
 
 
@@ -118,13 +124,19 @@ def _split(text: str) -> _Parts | None:
         return None
     hour, minute, second = int(match["hour"]), int(match["minute"]), int(match["second"] or 0)
     if match["half"]:
-        hour = hour % 12 + 12 * (match["half"].lower() == "pm")
+        hour %= 12
+        if match["half"].lower() == "pm":
+            hour += 12
     if hour > 23 or minute > 59 or second > 59:
         return None
     offset, zone, year = rest
-    day = f"{match['day'] or ''} {year}".strip()
     return _Parts(
-        day, 3600 * hour + 60 * minute + second, bool(match["second"]), match["digits"] or "", offset, zone
+        day=f"{match['day'] or ''} {year}".strip(),
+        seconds=3600 * hour + 60 * minute + second,
+        has_seconds=bool(match["second"]),
+        fraction=f".{match['digits']}" if match["digits"] else "",
+        offset=offset,
+        zone=zone,
     )
 
 
@@ -155,14 +167,18 @@ def _find_offset(text: str, local: datetime, zone: str, *, is_only_zone: bool) -
 
 
 def _parse_days(examples: Mapping[str, str], guesses: dict[str, str]) -> dict[str, date | None]:
-    """Parse the dates. Slashed ones must be valid, or else consecutive, under only one order of fields."""
+    """Parse the keys of `examples`, which maps each day to a full time for error messages.
+
+    In 3/5/24 the day or the month may come first. The order is chosen under which all dates are valid or, if
+    both are, under which they are consecutive days.
+    """
     readings = {
         order: {day: _parse_day(day, is_day_first=order == "day/month") for day in examples}
         for order in ("month/day", "day/month")
     }
     days = readings["month/day"]
     if slashed := [day for day in examples if _SLASHED.fullmatch(day)]:
-        valid = [order for order, days in readings.items() if all(days[day] for day in slashed)]
+        valid = [order for order, dates in readings.items() if all(dates[day] for day in slashed)]
         if len(valid) > 1 and readings["day/month"] != days:
             valid = [order for order in valid if _measure_span(readings[order].values()).days < len(days)]
         if not valid:
@@ -187,26 +203,28 @@ def _parse_day(text: str, *, is_day_first: bool) -> date | None:
         return _EPOCH
     fields = re.findall("[a-z]+|[0-9]+", _WEEKDAY.sub("", text).lower())
     numbers = [field for field in fields if field.isdigit()]
-    with suppress(ValueError, OverflowError):
+    with suppress(ValueError, OverflowError):  # also if there are too few or too many fields
         if names := [field for field in fields if not field.isdigit()]:
             [month] = (_MONTHS.index(name[:3]) + 1 for name in names)
-            day, year = sorted([*numbers, str(_LEAP_YEAR)][:2], key=len)
-            return date(_expand_year(year), month, int(day)) if len(numbers) < 3 else None
+            if len(numbers) == 1:
+                numbers.append(str(_LEAP_YEAR))
+            day, year = sorted(numbers, key=len)
+            return date(_expand_year(year), month, int(day))
         if len(numbers) == 1:
             return date.fromisoformat(text)
         first, second, third = numbers
         if len(first) == 4:
             return date(int(first), int(second), int(third))
-        first, second = (second, first) if is_day_first or "." in text else (first, second)
-        return date(_expand_year(third), int(first), int(second))
+        day, month = (first, second) if is_day_first or "." in text else (second, first)
+        return date(_expand_year(third), int(month), int(day))
     return None
 
 
 def _expand_year(year: str) -> int:
-    return int(year) + 2000 * (len(year) == 2)
+    return 2000 + int(year) if len(year) == 2 else int(year)
 
 
-def _find_midnight(seconds: Sequence[int], example: str) -> int:
+def _find_next_day_limit(seconds: Sequence[int], example: str) -> int:
     """Return the time of day below which times belong to the next day; 0 if all are of one day.
 
     The clock must jump back in the order of the rows, and the whole run must fit into twelve hours.

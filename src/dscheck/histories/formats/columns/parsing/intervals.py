@@ -87,7 +87,10 @@ class Clock:
             yield self._ask_unit("duration")
 
     def infer_side(self) -> str | None:
-        """Return the role of `time`, invoked or returned, if under the other a process's calls overlap."""
+        """Return the role of the column `time`: invoked or returned, or None if both or neither fit.
+
+        A role fits if no two calls of one process would overlap under it.
+        """
         times = parse_times(self.fields["time"], self.units.get("time"))
         before, after, gaps = self._find_neighbours(times)
         limits = gaps + self.units.resolution("time") - 1
@@ -103,8 +106,9 @@ class Clock:
             if starts is not None:
                 return starts, self._derive_ends(starts)
             return None if ends is None else self._derive_starts(ends)
-        finer = self.units.resolution("returned") - self.units.resolution("invoked")
-        latest = _shift(ends, max(finer, 0))
+        # ends that are rounded more coarsely than the starts may be later than they seem
+        slack = self.units.resolution("returned") - self.units.resolution("invoked")
+        latest = _shift(ends, max(slack, 0))
         if "duration" not in self.fields:
             return starts, latest
         derived_starts, derived_latest = self._derive_starts(ends)
@@ -125,6 +129,7 @@ class Clock:
                 )
 
     def _derive_ends(self, starts: Times) -> Times:
+        """Return the latest ends that rounding allows, but none after the process's next sequential call."""
         before, after = self._find_sequential("invoked", starts)
         ends = _shift(_shift(starts, self.units.resolution("invoked") - 1), self.durations.longest)
         ends[before] = np.minimum(ends[before], starts[after])

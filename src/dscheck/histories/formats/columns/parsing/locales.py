@@ -35,6 +35,7 @@ _TO_PLAIN: Final = {
 }
 _COMMA_VALUE: Final = re.compile(r"-?(0|[1-9][0-9]*)(,[0-9]+)?")
 _SHORT_EXPONENT: Final = re.compile(r"[1-9]([.,][0-9]{1,5})?[eE]\+(09|1[0-9])")
+"""A Unix time that a spreadsheet has rounded, such as 1.7E+12."""
 _MANGLED: Final = re.compile(r"#{3,}|[0-5][0-9]:[0-5][0-9][.,][0-9]")
 """What Excel saves for a narrow column, and for a date with a fraction: minutes, seconds and tenths."""
 
@@ -47,7 +48,10 @@ class Rewriter:
     guesses: list[Guess] = field(default_factory=list)
 
     def rewrite_times(self, decimal: str | None, *, may_rewrite_values: bool) -> None:
-        """Raises HistoryError if numbers or dates are ambiguous, or a spreadsheet has rounded them."""
+        """Rewrite the columns of times as plain numbers or ISO 8601 dates.
+
+        Raises HistoryError if numbers or dates are ambiguous, or a spreadsheet has rounded them.
+        """
         roles = [role for role in (*TIME_ROLES, "duration") if role in self.fields]
         for role in roles:
             self._clear_nulls(role)
@@ -86,7 +90,8 @@ class Rewriter:
         """Remove thousands separators and decimal commas. Return the decimal separator of the table."""
         texts = self._collect_texts(roles)
         is_rounded = bool(texts) and all(map(_SHORT_EXPONENT.fullmatch, texts))
-        if mangled := texts if is_rounded else list(filter(_MANGLED.fullmatch, texts)):
+        mangled = texts if is_rounded else list(filter(_MANGLED.fullmatch, texts))
+        if mangled:
             raise self._build_error(roles, mangled[0], ROUNDED, ROUNDED_FIX)
         valid = {
             name: {one for one in texts if form.fullmatch(one.strip())} for name, form in _NUMBER.items()
@@ -116,7 +121,9 @@ class Rewriter:
         texts = self._collect_texts(roles)
         if all(map(_COMMA_VALUE.fullmatch, texts)):
             rewritten = {text: text.replace(",", ".") for text in texts if "," in text}
-            self.guesses += [Guess(text, rewritten[text]) for text in sorted(rewritten)[:1]]
+            if rewritten:
+                example = min(rewritten)
+                self.guesses.append(Guess(example, rewritten[example]))
             self._replace(roles, rewritten)
 
     def _rewrite_dates(self, roles: Collection[str]) -> None:
@@ -134,7 +141,9 @@ class Rewriter:
         return [text for text in dict.fromkeys(map(_get_text, cells)) if not is_empty(text)]
 
     def _replace(self, roles: Collection[str], rewritten: Mapping[str, str]) -> None:
-        for role in roles if rewritten else ():
+        if not rewritten:
+            return
+        for role in roles:
             cells = self.fields[role].cells.recode(lambda cell: rewritten.get(_get_text(cell), cell))
             self.fields[role] = self.fields[role].with_cells(cells)
 

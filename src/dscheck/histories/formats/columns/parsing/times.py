@@ -32,8 +32,10 @@ TIME_ROLES: Final = ("time", "invoked", "returned")
 UNIT_NAMES: Final = {"s": "seconds", "ms": "milliseconds", "us": "microseconds", "ns": "nanoseconds"}
 ROUNDED: Final = "has lost its precision: a spreadsheet has rounded it"
 ROUNDED_FIX: Final = "use the original file, or format the column as a number before saving"
-_BY_DIGITS: Final = {10: "s", 13: "ms", 16: "us", 19: "ns"}
+UNIT_BY_DIGITS: Final = {10: "s", 13: "ms", 16: "us", 19: "ns"}
 """The unit of a Unix timestamp with this many digits, for the years 2001 to 2286."""
+_DATE: Final = 0
+"""Stands for a date, in place of a number of digits."""
 _FLOAT_TOLERANCE: Final = Decimal("1e-15")
 """The relative difference up to which two floats are the same time."""
 
@@ -87,20 +89,26 @@ def infer_units(fields: Mapping[str, Field], named: Mapping[str, str]) -> Units:
     by_size: dict[str, str] = {}
     defaulted: list[str] = []
     for role, counts in sizes.items():
-        numbers = counts - {0}
+        numbers = counts - {_DATE}
         if role in named or not numbers:
             continue
-        if len(counts) > 1 and (numbers <= _BY_DIGITS.keys() or 0 in counts) and counts != {0, 19}:
-            kinds = [UNIT_NAMES[_BY_DIGITS[size]] for size in _BY_DIGITS if size in numbers] or ["numbers"]
-            problem = f"a time column mixes {' and '.join(['dates', *kinds] if 0 in counts else kinds)}"
+        are_unix_times = numbers <= UNIT_BY_DIGITS.keys()
+        is_mixed = len(counts) > 1 and (are_unix_times or _DATE in counts)
+        if is_mixed and counts != {_DATE, 19}:  # dates are read as Unix nanoseconds, so those two may mix
+            kinds = [UNIT_NAMES[UNIT_BY_DIGITS[size]] for size in UNIT_BY_DIGITS if size in numbers] or [
+                "numbers"
+            ]
+            if _DATE in counts:
+                kinds.insert(0, "dates")
+            problem = f"a time column mixes {' and '.join(kinds)}"
             raise HistoryError(problem, fix="write all times in one format")
-        if numbers <= _BY_DIGITS.keys():
+        if are_unix_times:  # unless a column of the same magnitude names another unit
             alike = (named[other] for other in sizes if other in named and sizes[other] == numbers)
-            by_size[role] = next(alike, _BY_DIGITS[max(numbers)])
+            by_size[role] = next(alike, UNIT_BY_DIGITS[max(numbers)])
         else:
             defaulted.append(role)
     default = "s" if any(digits[role].has_fractions for role in defaulted) else "ns"
-    dates = {role for role, counts in sizes.items() if counts == {0}}
+    dates = {role for role, counts in sizes.items() if counts == {_DATE}}
     decimals = {role: one.decimals for role, one in digits.items()}
     return Units(named, by_size, dict.fromkeys(defaulted, default), dates, decimals)
 

@@ -52,11 +52,12 @@ class Cells:
 
 
 def parse_cells(schema: Schema) -> Cells:
-    """Raises HistoryError, with the line, for a cell that is invalid in its role."""
+    """Parse the column of each role. Raises HistoryError, with the line, for an invalid cell."""
     table, values = schema.table, Values()
     argument, result, shared = (table.codes(role, values) for role in ("argument", "result", "value"))
     has_argument, has_result = _mark_own(table, "argument"), _mark_own(table, "result")
     found_nothing = schema.statuses.map(lambda status: status is Status.NOT_FOUND, np.bool_)
+    # the value of a delete that found nothing is an error message, and no argument
     is_message = found_nothing & table.calls.mark(lambda function: function.deletes_key)
     is_argument = (table.calls.mark_value_arguments() | (schema.kind is RowKind.STEP)) & ~is_message
     owner = next(filter(table.has, ("process", "call", "transaction")), None)

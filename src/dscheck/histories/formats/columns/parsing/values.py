@@ -57,7 +57,9 @@ class Syntax:
             return lambda cell: None if cell is MISSING else cell
         if role == "key":
             return parse_identifier
-        overrides = {**self.whole_floats, **({} if role == "argument" else self.results)}
+        overrides: dict[str, Any] = dict(self.whole_floats)
+        if role != "argument":
+            overrides.update(self.results)
         if not overrides:
             return partial(parse_value, words=self.booleans)
         return lambda cell: (
@@ -66,6 +68,7 @@ class Syntax:
 
     def encode(self, column: Field, role: str, values: Values) -> Codes:
         """Return the code of each row's cell. Raises HistoryError for an invalid one."""
+        # For speed, integers and plain strings are encoded in bulk. Only the other cells are parsed.
         read, code = self.make_parser(role), values.code
         codes = np.zeros(len(column.cells.distinct), np.int64)
         if self.is_exact:
@@ -107,12 +110,14 @@ def infer_syntax(fields: Mapping[str, Field], functions: Functions, *, is_canoni
     if not floats or is_canonical:
         return Syntax(booleans, {}, results)
     # pandas writes 1 as 1.0 in a column with an empty cell. If both are written, they may be two values.
-    texts |= {str(number) for column in columns for number in column.integers[1][column.integers[0]].tolist()}
+    for column in columns:
+        is_integer, integers = column.integers
+        texts.update(map(str, integers[is_integer].tolist()))
     texts |= {item for text in texts if text[:1] == "[" for item in re.split(r"[][, ]", text)}
-    pairs = [{text, text[:-2]} for text in floats]
+    pairs = [{text, text.removesuffix(".0")} for text in floats]
     if any(pair <= written for pair in pairs) or not any(pair <= texts for pair in pairs):
         return Syntax(booleans, {}, results)
-    return Syntax(booleans, {text: int(text[:-2]) for text in floats}, results)
+    return Syntax(booleans, {text: int(text.removesuffix(".0")) for text in floats}, results)
 
 
 def _collect_arguments(fields: Mapping[str, Field], functions: Functions) -> set[str]:

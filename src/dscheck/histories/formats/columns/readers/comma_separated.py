@@ -1,9 +1,9 @@
 """CSV and TSV: a header, then one row per line, separated by commas, semicolons, tabs or bars.
 
-Roles are detected from the headers (see `mapping.ROLES`) or set with `columns`. `tables` describes the kinds
+Roles are detected from the headers (see `mapping.ROLES`) or set with `columns`. `reading` describes the kinds
 of rows, and `cells` the syntax of values. Whitespace is significant, except for spaces after separators if
 the header has one after each of its separators. Times are dates, or numbers whose unit comes from the
-header's suffix (`_ms`) or from their magnitude (see `units`).
+header's suffix (`_ms`) or from their magnitude (see `parsing.times`).
 """
 
 from __future__ import annotations
@@ -28,6 +28,20 @@ from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "csv"
 SUMMARY: Final = "CSV or TSV: one operation, event or micro-operation per row; map columns with --columns"
+_ROLES: Final = (
+    "process",
+    "function",
+    "key",
+    "argument",
+    "result",
+    "outcome",
+    "invoked",
+    "returned",
+    "micro",
+    "begin_stamp",
+    "commit_stamp",
+)
+"""The columns that `write` may use."""
 
 
 def recognises(head: bytes, path: Path) -> int:
@@ -35,7 +49,9 @@ def recognises(head: bytes, path: Path) -> int:
     header = None if is_binary(head) else find_header(head.decode(errors="ignore").split("\n"), {})
     if header is None:
         return 0
-    return 60 if header.is_certain else 10 if path.suffix.lower() in (".csv", ".tsv") else 1
+    if header.is_certain:
+        return 60
+    return 10 if path.suffix.lower() in (".csv", ".tsv") else 1
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
@@ -53,20 +69,15 @@ def write(history: History, file: IO[str]) -> None:
     """Write one operation per row. Raises HistoryError, before writing, if a cell cannot hold a value."""
     rows = list(_format_rows(history))
     writer = csv.writer(file, lineterminator="\n")
-    columns = [any(row[index] != "" for row in rows) or index < 2 for index in range(len(_HEADERS))]
-    columns[_RETURNED] = columns[_RETURNED - 1]
-    headers = [*_HEADERS]
-    if _choose_times(history)[0] is history.invoke_time:  # positions have no unit
-        headers[_RETURNED - 1 : _RETURNED + 1] = "invoked_ns", "returned_ns"
+    kept = {"process", "function"}
+    kept.update(role for index, role in enumerate(_ROLES) if any(row[index] for row in rows))
+    if "invoked" in kept:  # even if no operation has returned
+        kept.add("returned")
+    starts, _ = _choose_times(history)
+    unit = "_ns" if starts is history.invoke_time else ""  # positions have no unit
+    headers = [role + unit if role in ("invoked", "returned") else role for role in _ROLES]
     for row in [headers, *rows]:
-        writer.writerow([cell for cell, kept in zip(row, columns, strict=True) if kept])
-
-
-_HEADERS: Final = [
-    *("process", "function", "key", "argument", "result", "outcome", "invoked", "returned", "micro"),
-    *("begin_stamp", "commit_stamp"),
-]
-_RETURNED: Final = _HEADERS.index("returned")
+        writer.writerow([cell for cell, role in zip(row, _ROLES, strict=True) if role in kept])
 
 
 def _format_rows(history: History) -> Iterator[list[str]]:
@@ -82,9 +93,15 @@ def _format_rows(history: History) -> Iterator[list[str]]:
             micro_cell = format_cell(micro)
         except ValueError as error:
             raise HistoryError(f"a cell cannot hold {error}", fix="convert to another format") from None
-        times = [str(time) for time in (starts[row], ends[row])] if history.ordered_in_time else ["", ""]
-        times[1] = "" if ends[row] == NEVER else times[1]
-        yield [*cells, *times, micro_cell, *("" if column is None else str(column[row]) for column in stamps)]
+        start = str(starts[row]) if history.ordered_in_time else ""
+        end = str(ends[row]) if history.ordered_in_time and ends[row] != NEVER else ""
+        yield [
+            *cells,
+            start,
+            end,
+            micro_cell,
+            *("" if column is None else str(column[row]) for column in stamps),
+        ]
 
 
 def _choose_times(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
@@ -94,5 +111,5 @@ def _choose_times(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray[
         return history.invoked, history.returned
     ends = np.where(history.outcome == INFO, NEVER, ends)
     pairs = (positions(starts, ends), (history.invoked, history.returned))
-    orders = [np.argsort(np.concatenate(pair), kind="stable") for pair in pairs]
-    return (starts, ends) if (orders[0] == orders[1]).all() else (history.invoked, history.returned)
+    by_time, by_position = [np.argsort(np.concatenate(pair), kind="stable") for pair in pairs]
+    return (starts, ends) if np.array_equal(by_time, by_position) else (history.invoked, history.returned)

@@ -41,8 +41,10 @@ def recognises(head: bytes, path: Path) -> int:
     rows = list(islice(parse_first_objects(head), _ROWS_TO_DETECT))
     if not rows:  # the first row is longer than `head`
         rows = [dict.fromkeys(scan_first_fields(path))]
-    if not any(rows) or any(map(_is_other_format, rows)):
-        return _FALLBACK_SCORE if any(rows) else 0
+    if not any(rows):
+        return 0
+    if any(map(_is_other_format, rows)):
+        return _FALLBACK_SCORE
     try:
         headers = [name for name, _ in flatten_columns(*transpose(rows))]
     except RecursionError:  # `read` reports this error

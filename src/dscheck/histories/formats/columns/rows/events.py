@@ -21,7 +21,10 @@ OVERLAP_FIX: Final = "if its calls may overlap, name the column of their ids: {c
 
 
 def read_event_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
-    """The events happened in the order of the rows, or in that of their times if the calls have ids."""
+    """Make an operation of each call and its return.
+
+    The events happened in the order of the rows, or in that of their times if the calls have ids.
+    """
     table = schema.table
     times, order = table.times("time"), np.arange(len(cells.lines))
     if times is not None:
@@ -52,12 +55,13 @@ def _pair_events(table: Table, is_call: Mask, order: Rows) -> tuple[Rows, Rows]:
     ids = table.fields["call" if table.has("call") else "process"]
     if table.has("call"):
         check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no call")
+    # Group the events by id. Within a group, calls and returns must alternate, beginning with a call.
     by_id = np.argsort(ids.cells.codes[order], kind="stable")
     rows = order[by_id]
     is_first = np.diff(ids.cells.codes[rows], prepend=-1) != 0
     is_call = is_call[rows] if table.has("event") else is_first
-    is_pending = np.roll(is_call, 1) & ~is_first
-    if (invalid := np.flatnonzero(is_call == is_pending)).size:
+    follows_call = np.roll(is_call, 1) & ~is_first
+    if (invalid := np.flatnonzero(is_call == follows_call)).size:
         earliest = invalid[np.argmin(by_id[invalid])]
         caller, line = _format_caller(table, rows[earliest]), table.lines[rows[earliest]]
         if not is_call[earliest]:
@@ -65,7 +69,8 @@ def _pair_events(table: Table, is_call: Mask, order: Rows) -> tuple[Rows, Rows]:
         fix = None if table.has("call") else OVERLAP_FIX
         raise HistoryError(f"{caller} already has a pending operation", line=line, fix=fix)
     partner = np.zeros(len(rows), np.intp)
-    partner[rows] = np.where(np.roll(is_pending, -1), np.roll(rows, -1), rows)
+    next_rows, next_is_return = np.roll(rows, -1), np.roll(follows_call, -1)
+    partner[rows] = np.where(next_is_return, next_rows, rows)
     calls = order[np.sort(by_id[is_call])]
     return calls, partner[calls]
 

@@ -51,7 +51,9 @@ def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> Hi
         if "ttl" in table.roles.units
         else f"give the unit, as in {format_option('columns', f'ttl={header}:s')}; "
     )
-    history = with_account(history, left_out=[Omission("expiry", late, reason, unit + remedy, True)])
+    history = with_account(
+        history, left_out=[Omission("expiry", late, reason, unit + remedy, may_hide_violation=True)]
+    )
     if not (suspect := _mark_suspects(history, lifetimes[rows])).any():
         return history
     reason = f"the key may have expired, by column {header}: counted as unknown"
@@ -77,6 +79,7 @@ def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int
     pairs, _ = group_rows(*(np.unique(codes, return_inverse=True)[1] for codes in (history.key, value)))
     writes = ~is_read & (history.outcome != FAIL) & (value != NIL)
     expires = (lifetimes != NEVER) & (ends != NEVER)
+    # the latest expiry of each pair of a key and a value; -NEVER if it was never written
     expiries = np.full(len(history), -NEVER)
     np.maximum.at(expiries, pairs[writes], np.where(expires, ends + lifetimes, NEVER)[writes])
     latest = expiries[pairs]
@@ -84,6 +87,7 @@ def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int
 
 
 def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+    """Mark the successful operations whose key may have expired before they ended, changing their result."""
     if history.micro is not None:
         return _mark_transactions(history) & bool((lifetimes != NEVER).any())
     declared = meanings(history.functions).items()
@@ -94,6 +98,7 @@ def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.ND
     starts, ends = history.invoke_time, history.return_time
     expiring = ~is_read & (history.outcome != FAIL) & (lifetimes != NEVER)
     keys = np.unique(history.key, return_inverse=True)[1]
+    # the earliest expiry of each key; without times, a key with a lifetime may expire at once
     expiries = np.full(len(history), NEVER)
     np.minimum.at(
         expiries, keys[expiring], -NEVER if starts is None else starts[expiring] + lifetimes[expiring]
@@ -111,7 +116,7 @@ def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:
     """Return the committed transactions that found nothing under some key."""
     marked = np.zeros(len(history), np.bool_)
     if (micro := history.micro) is not None:
-        rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
+        rows = micro.owners()
         marked[rows[(micro.kind == READ) & (micro.value == NIL)]] = True
     marked &= history.outcome == OK
     return marked
@@ -122,7 +127,7 @@ def _parse_lifetime(table: Table, cell: Any) -> int:
 
     Without a unit, the cell may count milliseconds, or the ticks of times that have no unit either.
     """
-    if not is_error(cell):
+    if not is_error(cell):  # a cell spells "no lifetime" as it would spell "no error"
         return NEVER
     durations, unit = rewrite_durations([str(cell)])
     if durations:

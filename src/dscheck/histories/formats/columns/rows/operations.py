@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -24,7 +25,7 @@ from dscheck.specifications.functions import ArgumentKind
 
 
 class Resolved(NamedTuple):
-    """What depends on the reading of ambiguous outcomes, for each operation."""
+    """The function, outcome and result of each operation, under one reading of ambiguous statuses."""
 
     names: Column
     outcome: npt.NDArray[np.uint8]
@@ -41,13 +42,14 @@ class Operations:
     """For each row of the table, the one of `rows` that it belongs to."""
     resolved: Resolved
     times: tuple[Times, Times] | None
+    """The starts and the ends."""
     order: tuple[Times, Times] | None = None
     """The real-time order of the calls and returns, if it is known without times."""
     steps: Sequence[Sequence[Step]] | npt.NDArray[np.object_] | None = None
 
 
 def read_operation_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
-    """A row without a status is ok if it has a completion time."""
+    """Make an operation of each row. One without a status is ok if it has a completion time."""
     rows = np.arange(len(cells.lines))
     returned = np.ones(len(rows), np.bool_)
     if schema.intervals is not None:
@@ -67,23 +69,33 @@ def resolve_calls(
     resolver: OutcomeResolver,
 ) -> Resolved:
     """Return the outcomes and results of some calls, given the row of each one's return, if it `returned`."""
-    is_shared = functions.mark(lambda function: function.value_is_result)
-    result = np.where(is_shared, cells.value[returns], cells.result[returns])
-    has_result = np.where(is_shared, cells.has_value[returns], cells.has_result[returns])
+    value_is_result = functions.mark(lambda function: function.value_is_result)
+    result = np.where(value_is_result, cells.value[returns], cells.result[returns])
+    has_result = np.where(value_is_result, cells.has_value[returns], cells.has_result[returns])
+    # transactions and pending calls need no result
     has_result |= functions.mark(lambda function: function.argument is ArgumentKind.STEPS) | ~returned
+    # Rows that agree in these four columns have the same outcome, so each such case is resolved once.
     cases = zip_columns(functions.names, evidence, has_result, returned)
-    outcome, implied = np.zeros(len(cases.distinct), np.uint8), {}
+    outcome = np.zeros(len(cases.distinct), np.uint8)
+    cases_by_implied_result = defaultdict(list)
     for code, count in enumerate(np.bincount(cases.codes).tolist()):
-        name, said, is_given, has_returned = cases.distinct[code]
-        row = resolver.resolve(Case(name, functions.declared.get(name), said, is_given), count)
+        name, case_evidence, is_given, has_returned = cases.distinct[code]
+        row = resolver.resolve(Case(name, functions.declared.get(name), case_evidence, is_given), count)
         if not has_returned and row.outcome not in (None, INFO) and resolver.reading is Reading.CAUTIOUS:
             line = int(cells.lines[returns[cases.first_rows[code]]])
-            raise HistoryError("the row has an outcome but no completion time", line=line)
-        outcome[code] = INFO if row.is_unread or not has_returned else row.outcome or OK
-        if row.result is not None:
-            implied[code] = cells.values.code(row.result[0])
-    for value in set(implied.values()):
-        result[np.isin(cases.codes, [code for code in implied if implied[code] == value])] = value
+            raise HistoryError(
+                "the row has an outcome but no completion time",
+                line=line,
+                fix="add the time, or write info as the outcome",
+            )
+        if row.is_unread or not has_returned:
+            outcome[code] = INFO
+        else:
+            outcome[code] = OK if row.outcome is None else row.outcome
+        if row.implied is not None:
+            cases_by_implied_result[cells.values.code(row.implied.value)].append(code)
+    for implied, codes in cases_by_implied_result.items():
+        result[np.isin(cases.codes, codes)] = implied
     outcomes = outcome[cases.codes]
     return Resolved(functions.names, outcomes, np.where(outcomes == INFO, NIL, result))
 
@@ -94,7 +106,7 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
     Raises HistoryError if an operation returns before it is invoked.
     """
     names, outcome, result = operations.resolved
-    sequence = 2 * np.arange(len(outcome))
+    sequence = 2 * np.arange(len(outcome))  # without times or an order, the rows run one after another
     starts, ends = operations.times or operations.order or (sequence, sequence + 1)
     ends = np.where(outcome == INFO, NEVER, ends)
     if (backwards := np.flatnonzero(ends < starts)).size:

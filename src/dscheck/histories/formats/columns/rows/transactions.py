@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -33,6 +34,7 @@ class _Row(NamedTuple):
 
     line: int
     marker: str | None
+    """One of begin, commit and abort; None for a step."""
     step: Step | None
     """None for a marker, and for a read without a result."""
     outcome: int | None
@@ -40,7 +42,7 @@ class _Row(NamedTuple):
 
 
 def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
-    """A transaction lasts from its rows' earliest invocation to their latest completion."""
+    """Group the rows into transactions. Each lasts from its earliest invocation to its latest completion."""
     table = schema.table
     ids = table.fields["transaction"]
     check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no transaction")
@@ -61,6 +63,7 @@ def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolve
         outcome = (
             _resolve_by_markers(rows, resolver, has_commits) if is_marked else _resolve_by_steps(rows, name)
         )
+        # a transaction that committed did so without its unsuccessful steps
         dropped = (FAIL, INFO) if is_marked and outcome == OK else ()
         kept.append(number)
         outcomes.append(outcome)
@@ -134,7 +137,10 @@ def _merge_intervals(starts: Times, ends: Times, numbers: Codes, is_end: Mask) -
 
 
 def _resolve_by_steps(rows: Sequence[_Row], name: object) -> int:
-    """Raises HistoryError if the rows disagree. A step may succeed in a transaction of unknown outcome."""
+    """Return the outcome of a transaction that has no commit or abort row, from those of its steps.
+
+    Raises HistoryError if they disagree. But a step may succeed in a transaction of unknown outcome.
+    """
     stated = [
         (row, status if status in _DEFINITE else Status.UNKNOWN)
         for row in rows
@@ -142,9 +148,10 @@ def _resolve_by_steps(rows: Sequence[_Row], name: object) -> int:
     ]
     if any(status is Status.UNKNOWN for _, status in stated):
         stated = [(row, status) for row, status in stated if status not in (Status.OK, None)]
-    for row, status in stated:
-        if status is not stated[0][1]:
-            raise HistoryError(f"transaction {name} has two outcomes", line=row.line)
+    for (_, previous), (row, status) in pairwise(stated):
+        if status is not previous:
+            fix = "give all its rows the same outcome, or each attempt an id of its own"
+            raise HistoryError(f"transaction {name} has two outcomes", line=row.line, fix=fix)
     outcomes = {row.outcome for row in rows}
     if FAIL in outcomes and not any(
         row.evidence.timed_out and not row.evidence.found_nothing for row in rows
@@ -164,8 +171,10 @@ def _resolve_by_markers(rows: Sequence[_Row], resolver: OutcomeResolver, has_com
         raise HistoryError(problem, line=begins[1].line, fix="give each attempt an id of its own")
     commits = {row.outcome for row in rows if row.marker == "commit"}
     unsuccessful = [row.step for row in rows if row.step and row.outcome in (FAIL, INFO)]
-    if commits:
-        outcome = OK if commits & {None, OK} else INFO if INFO in commits else FAIL
+    if commits & {None, OK}:
+        outcome = OK
+    elif commits:
+        outcome = INFO if INFO in commits else FAIL
     elif any(row.marker == "abort" for row in rows):
         outcome = FAIL
     else:

@@ -61,10 +61,12 @@ _QUALIFIED: Final = split_words(
 _QUANTITIES: Final = MEASURE_WORDS | split_words(
     "latency duration elapsed rtt ttl ms us ns seconds port zip price amount"
 )
+_SQLSTATE_OK: Final = "00000"
 _HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}
 _MESSAGES: Final = {"message", "msg", "errmsg", "reason", "detail", "details", "description", "cause"}
 _TIMEOUTS: Final = {"timeout", "timedout", "timed"}
 _MAX_UNKNOWN_WORDS: Final = 8
+"""The most words of one column that an error lists."""
 
 
 def with_outcome_column(table: Table) -> Table:
@@ -87,13 +89,14 @@ def with_outcome_column(table: Table) -> Table:
 
 def _is_outcome(table: Table, column: Field) -> bool:
     names = column.names
-    if not names or names - _POSITIVE - _NEUTRAL - _QUALIFIED - {"errno"} or column.is_varied:
+    outcome_words = _POSITIVE | _NEUTRAL | _QUALIFIED | {"errno"}
+    if not names or not names <= outcome_words or column.is_varied:
         return False
     words = column.vocabulary
     meanings = set(map(lookup_status, words))
     if (words - BINARY.keys() or names & _POSITIVE) and all(meanings) and Status.OK in meanings:
         return True
-    return ("00000" in words or (is_code_header(names) and "0" in words)) and _has_codes(table, column)
+    return (_SQLSTATE_OK in words or (is_code_header(names) and "0" in words)) and _has_codes(table, column)
 
 
 def _is_measure(column: Field) -> bool:
@@ -117,7 +120,9 @@ def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
     if column := table.fields.get("outcome"):
         meanings = _parse_outcome_column(table, column)
         statuses = column.words.recode(meanings.get)
-        obvious = ("ok", "fail", "info", *(("unknown", "absent") if table.is_exact else ()), *declared)
+        obvious = {"ok", "fail", "info", *declared}
+        if table.is_exact:
+            obvious |= {"unknown", "absent"}
         guessed = {word: status for word, status in meanings.items() if status and word not in obvious}
         guesses = [Guess(f"{column.header} {word}", status.value) for word, status in guessed.items()]
     for column in table.error_fields:
@@ -157,8 +162,10 @@ def _parse_outcome_column(table: Table, column: Field) -> dict[str, Status | Non
 def _find_declared(table: Table) -> Column:
     """Return the status other than ok that the option `outcomes` gives each row; errors take precedence."""
     declared = Column.repeat(None, len(table.lines))
+    if not current_vocabulary().outcomes:
+        return declared
     columns = [*(table.fields[role] for role in ("event", "outcome") if table.has(role)), *table.error_fields]
-    for column in columns if current_vocabulary().outcomes else ():
+    for column in columns:
         given = column.cells.recode(lookup_declared)
         declared = combine(lambda old, new: old if new in (None, Status.OK) else new, declared, given)
     return declared
@@ -196,13 +203,14 @@ def _has_codes(table: Table, column: Field, *, is_named: bool = False) -> bool:
     words, names = column.vocabulary, column.names
     if not words or not are_codes(words) or names & _POSITIVE:
         return False
-    is_http = words - BINARY.keys() and words - BINARY.keys() <= _HTTP_CODES
-    if not is_code_header(names) and "00000" not in words and (is_http or words <= BINARY.keys()):
+    non_binary = words - BINARY.keys()
+    is_http = bool(non_binary) and non_binary <= _HTTP_CODES
+    if not is_code_header(names) and _SQLSTATE_OK not in words and (is_http or not non_binary):
         return False
     if successes := _collect_success_words(table, column):
         return bool(successes & ZEROS)
     if words & ZEROS:
-        return is_code_header(names) or is_named or "00000" in words
+        return is_code_header(names) or is_named or _SQLSTATE_OK in words
     return is_code_header(names) and not is_http
 
 
@@ -226,13 +234,14 @@ def _is_inverted(table: Table, column: Field) -> bool:
 
 def _mark_successful_reads(table: Table) -> Mask:
     """Return a mask of the rows of reads that returned a value. A return need not repeat the function."""
-    results = table.fields.get("result") or table.fields.get("value")
+    results = table.result_field
     if results is None or not table.has("function"):
         return np.zeros(len(table.lines), np.bool_)
     return results.filled & (table.calls.mark(returns_value) | ~table.calls.mark_named())
 
 
 def _collect_success_words(table: Table, column: Field) -> set[str]:
+    """Return the column's words on the reads that returned a value. Those succeeded, so the words mean ok."""
     return set(column.words.take(_mark_successful_reads(table)).distinct) - {""}
 
 
@@ -243,6 +252,7 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
     by_column = (_iter_suspected(table, column) for column in unused if "outcome" not in table.named)
     for suggested in chain(*by_column, _iter_errors_in_results(table, statuses)):
         suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
+    # look for the reason of each row that may be unsuccessful, unless the user has declared its status
     rows = statuses.map(lambda status: status not in (None, Status.OK), np.bool_)
     rows = (rows | suspected.map(bool, np.bool_)) & ~_find_declared(table).map(bool, np.bool_)
     timed_out, found_nothing = np.zeros((2, len(rows)), np.bool_)
@@ -266,13 +276,13 @@ def _iter_suspected(table: Table, column: Field) -> Iterator[Column]:
 
 def _iter_errors_in_results(table: Table, statuses: Column) -> Iterator[Column]:
     """Suspect the reads without a status whose result looks like an error, and is no value of a write."""
-    results = table.fields.get("result") or table.fields.get("value")
+    results = table.result_field
     if results is None or table.is_exact or "outcome" in table.named:
         return
     reads = _mark_successful_reads(table)
     rows = reads & statuses.map(lambda status: status is None, np.bool_)
     written: Sequence[Any] = ()
-    if rows.any() and (arguments := table.fields.get("argument") or table.fields.get("value")):
+    if rows.any() and (arguments := table.argument_field):
         written = arguments.cells.take(~reads).distinct if arguments is results else arguments.cells.distinct
     if errors := find_errors_among_results(results.words.take(rows).distinct if rows.any() else (), written):
         status = SuspectedStatus(results.header, Status.UNKNOWN, is_readable=False)
@@ -320,7 +330,10 @@ def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str,
 
 
 def _are_statuses(column: Field) -> bool:
-    """Return whether all words are statuses, including a success: `info` and `error` may be log levels."""
+    """Return whether all words are statuses, and one is a success.
+
+    Without a success, `info` and `error` may be log levels.
+    """
     has_success = False
     for word in column.words.distinct:
         if word and word not in BINARY:
@@ -340,7 +353,7 @@ def _iter_explanations(table: Table, rows: Mask, unused: Sequence[Field]) -> Ite
             yield rows, column.cells.take(rows).map(partial(_explain, column.names, True))
     for column in unused:
         yield rows, column.words.take(rows).map(partial(_explain, column.names, _has_outcome_header(column)))
-    if results := table.fields.get("result") or table.fields.get("value"):
+    if results := table.result_field:
         reads = rows & table.calls.mark(returns_value)
         yield reads, results.cells.take(reads).map(partial(_explain, set(), False))
 

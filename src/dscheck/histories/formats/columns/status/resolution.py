@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
@@ -35,12 +35,17 @@ class Reading(Enum):
     """Like LITERAL, but unused columns that look like outcomes are ignored."""
 
 
+class ImpliedResult(NamedTuple):
+    """A result that follows from the status, and replaces the cell's: None after "not found", for example."""
+
+    value: bool | None
+
+
 class RowOutcome(NamedTuple):
     """The outcome of a row, or None if the row has no status."""
 
     outcome: int | None
-    result: tuple[Any] | None = None
-    """The result that the status implies, in place of the cell's."""
+    implied: ImpliedResult | None = None
     is_unread: bool = False
     """Whether the row lacks the result without which it proves nothing."""
 
@@ -95,7 +100,7 @@ class OutcomeResolver:
     def resolve(self, case: Case, count: int) -> RowOutcome:
         """Return the outcome of `count` rows that are alike."""
         resolved, function = self._resolve_status(case, count), case.function
-        lacks_result = not case.has_result and resolved.result is None and resolved.outcome in (None, OK)
+        lacks_result = not case.has_result and resolved.implied is None and resolved.outcome in (None, OK)
         if lacks_result and function and function.needs_result:
             remedy = "write null if nothing was found"
             if self.result_column:
@@ -120,20 +125,23 @@ class OutcomeResolver:
             )
 
     def _resolve_status(self, case: Case, count: int) -> RowOutcome:
-        status, other, timed_out, found_nothing = case.evidence
-        if other and (
+        status, suspected, timed_out, found_nothing = case.evidence
+        # an unused column matters if it contradicts a success, or says more than "unknown"
+        if suspected and (
             status in (None, Status.OK, Status.UNSTATED)
-            or (status is Status.UNKNOWN and other.status in _SPECIFIC)
+            or (status is Status.UNKNOWN and suspected.status in _SPECIFIC)
         ):
-            if self._is_unknown(f"column {other.header} may be the outcome", other.remedy, count):
+            if self._is_unknown(f"column {suspected.header} may be the outcome", suspected.remedy, count):
                 return RowOutcome(INFO)
-            status = other.status if self.reading is Reading.LITERAL else status
+            status = suspected.status if self.reading is Reading.LITERAL else status
         elif status in _UNSUCCESSFUL and found_nothing:
             status = Status.PERHAPS_NOT_FOUND if _get_empty_result(case.function) else status
         elif status in _UNSUCCESSFUL and timed_out:
             status = Status.UNKNOWN
-        if status is None or status in _CERTAIN:
-            return RowOutcome(status and _CERTAIN[status])
+        if status is None:
+            return RowOutcome(None)
+        if status in _CERTAIN:
+            return RowOutcome(_CERTAIN[status])
         return self._resolve_ambiguous(status, case, count)
 
     def _resolve_ambiguous(self, status: Status, case: Case, count: int) -> RowOutcome:
@@ -153,7 +161,7 @@ class OutcomeResolver:
                 return RowOutcome(OK)
             return RowOutcome(INFO if self._is_unknown(f"{name} was only accepted", remedy, count) else OK)
         if status is Status.NOT_FOUND and function and function.result is ResultKind.BOOLEAN and is_read:
-            return RowOutcome(OK, (False,))
+            return RowOutcome(OK, ImpliedResult(False))
         if status not in (Status.REJECTED, Status.UNSENT) and (result := _get_empty_result(function)):
             reason = f"{name} may have found nothing"
             if status is not Status.NOT_FOUND and self._is_unknown(reason, remedy, count):
@@ -162,7 +170,11 @@ class OutcomeResolver:
         if is_read or self._is_unknown(f"{name} may have been rejected", remedy, count):
             return RowOutcome(INFO)
         is_cas = function is not None and function.argument is ArgumentKind.OLD_AND_NEW
-        return RowOutcome(OK, (False,)) if is_cas and status is not Status.UNSENT else RowOutcome(FAIL)
+        return (
+            RowOutcome(OK, ImpliedResult(False))
+            if is_cas and status is not Status.UNSENT
+            else RowOutcome(FAIL)
+        )
 
     def _is_unknown(self, reason: str, remedy: str, count: int) -> bool:
         """Count ambiguous operations, and return whether this reading makes them unknown."""
@@ -170,10 +182,10 @@ class OutcomeResolver:
         return self.reading is Reading.CAUTIOUS
 
 
-def _get_empty_result(function: Function | None) -> tuple[Any] | None:
+def _get_empty_result(function: Function | None) -> ImpliedResult | None:
     """Return the result of a call that finds nothing, or None if the function has no such result."""
     if function is None:
         return None
     if function.effect is Effect.REMOVE and function.result is ResultKind.CHANGED:
-        return (False,)
-    return (None,) if function.may_find_nothing else None
+        return ImpliedResult(False)
+    return ImpliedResult(None) if function.may_find_nothing else None
