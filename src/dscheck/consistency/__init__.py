@@ -1,14 +1,20 @@
-"""The history checker: decides which consistency levels a history satisfies, and finds a witness of each
-violation.
-"""
+"""The history checker: decides which consistency levels a history satisfies, and shows why others fail.
 
-# The checkers:
-#
-#   linearizability/  operations on objects: one algorithm per data type (near_linear/), or else a search
-#   isolation/        transactions: dependency cycles; registers/ for unknown version orders
-#   sessions/         session guarantees, causal consistency, consistent prefix, staleness, convergence
-#   deliveries/       delivery guarantees of queues and logs
-#   out_of_core/      linearizability of histories that do not fit in memory
-#
-# `verify` selects the checks for a history, and each returns one `LevelResult` per level. `implications`
-# derives further verdicts. `verification` holds the overall result, which `terminal` and pictures/ render.
+`verify.py` runs the stages:
+
+    interpretation/   decides what the operations mean
+    checks.py         selects the checkers, each of which returns one `LevelResult` per level
+    caveats/          makes a result undecided if the history does not support it
+    reports/          renders the `Verification`
+
+The checkers:
+
+    linearizability/  operations on objects: one algorithm per data type, or else a search
+    isolation/        transactions
+    sessions/         session guarantees, causal consistency, consistent prefix and staleness
+    deliveries/       lost, duplicated and reordered messages of queues and logs
+    replication/      convergence and availability of sets and counters
+
+unknown_initial/ runs them on a log that begins in mid-run, and out_of_core/ on one that is too large for
+memory.
+"""

@@ -57,9 +57,14 @@ class _Arguments(tuple[Any, ...]):
 
 @dataclass(slots=True)
 class _Evidence:
+    """What the trials show about the form with all arguments."""
+
     needs_all: bool = False
+    """Whether `step` uses an argument that the short form lacks, or raises only without it."""
     refuses_all: bool = False
+    """Whether `step` raises for all arguments, but not for the short form."""
     is_unclear: bool = False
+    """Whether the form makes a difference, although both may work."""
 
 
 def detect_call_form(history: History, specification: Specification) -> CallForm:
@@ -101,34 +106,32 @@ def _try_calls(short: History, specification: Specification, *, guesses_keys: bo
         return evidence
     full_states, short_states = dict[int, Any](), dict[int, Any]()
     for row in _choose_trials(short, watched):
-        whole, part = build_call(full, row, specification), build_call(short, row, specification)
+        full_call, short_call = build_call(full, row, specification), build_call(short, row, specification)
         details = watched.get(row, WatchedCall())
-        arguments = (
-            _Arguments(whole.argument) if details.arguments[1:] and type(whole.argument) is tuple else None
-        )
         state = full_states.get(full.key[row], initial)
-        after = _step(specification, state, whole)
-        short_after = _step(specification, short_states.get(short.key[row], initial), part)
+        after = _step(specification, state, full_call)
+        short_after = _step(specification, short_states.get(short.key[row], initial), short_call)
         if not details.arguments:
             if guesses_keys and short.key[row] == NIL:  # such as `size`, which sees all keys
-                evidence.needs_all |= (after is REFUSED) != (_step(specification, initial, whole) is REFUSED)
+                evidence.needs_all |= (after is REFUSED) != (
+                    _step(specification, initial, full_call) is REFUSED
+                )
         elif (after is _RAISED) != (short_after is _RAISED):
             evidence.refuses_all |= after is _RAISED
             evidence.needs_all |= short_after is _RAISED
-        elif arguments is not None:
-            _step(specification, state, replace(whole, argument=arguments))
-            is_compound = isinstance(part.argument, tuple)  # it may be unpacked in either form
+        elif len(details.arguments) > 1 and type(full_call.argument) is tuple:
+            arguments = _Arguments(full_call.argument)
+            _step(specification, state, replace(full_call, argument=arguments))
+            is_compound = isinstance(short_call.argument, tuple)  # it may be unpacked in either form
             evidence.needs_all |= arguments.is_unpacked and not is_compound
             evidence.is_unclear |= arguments.is_unpacked
-        elif after != _step(specification, state, replace(whole, argument=part.argument)):
+        elif after != _step(specification, state, replace(full_call, argument=short_call.argument)):
             evidence.is_unclear = True
             evidence.needs_all |= set(classify_options(details).values()) != {Effect.NONE}
-        for states, key, new in (
-            (full_states, full.key[row], after),
-            (short_states, short.key[row], short_after),
-        ):
-            if new is not REFUSED and new is not _RAISED:
-                states[key] = new
+        if after is not REFUSED and after is not _RAISED:
+            full_states[full.key[row]] = after
+        if short_after is not REFUSED and short_after is not _RAISED:
+            short_states[short.key[row]] = short_after
     return evidence
 
 

@@ -86,6 +86,7 @@ class _RecordedWrites:
         counts = Counter(zip(micro.key[puts].tolist(), micro.value[puts].tolist(), strict=True))
         self._initial = history.values.code(history.metadata.initial)
         self._repeats = any(count > 1 or value == self._initial for (_, value), count in counts.items())
+        """Whether the workload writes values twice, so that an unknown write may have any value."""
         self._counters = set(micro.key[micro.kind == INCREMENT].tolist())
         self._collections = set(micro.key[np.isin(micro.kind, (APPEND, ADD))].tolist())
         self._only_collections = micro.kinds <= LIST_KINDS | {ADD}
@@ -109,7 +110,8 @@ class _RecordedWrites:
             if len(explained) == len(elements):
                 return value
             is_set = self._values.kinds[value - COMPOUND] == SET
-            return self._values.code((frozenset if is_set else tuple)(map(self._values.value, explained)))
+            items = tuple(map(self._values.value, explained))
+            return self._values.code(frozenset(items) if is_set else items)
         if key in self._collections or self._follows_own_write(index) or self._is_empty_collection(value):
             return value
         is_explained = value == self._initial or (key, value) in self._written

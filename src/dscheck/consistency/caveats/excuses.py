@@ -1,4 +1,9 @@
-"""A violation is undecided if something that was left out could explain it."""
+"""A violation is undecided if something that was left out could explain it.
+
+An *excuse* is an option or a call that the data type lacks, such as an expiry time on a key. A *suspect* is a
+part of the input that the reader did not use, such as a column. It names the keys that it may affect, or
+offers another reading of the history. The history is checked again without those keys, and in those readings.
+"""
 
 from __future__ import annotations
 
@@ -27,34 +32,34 @@ def excuse_violations(state: Interpretation, results: list[LevelResult], check: 
     The others are undecided, or get a warning if the user accepts what was left out.
     """
     is_accepted = state.recorded.account.allow_vacuous
-    state = replace(state, excuses={}) if is_accepted else state
-    on_keys = [
-        suspect
-        for suspect in state.recorded.suspects
-        if suspect.reading is None and suspect.keys != frozenset()
-    ]
-    causes: dict[str, str] = {}
-    if (state.excuses or on_keys) and (violated := select_violated(results)):
-        rest = _without_excused(state, on_keys)
-        remaining = {} if rest is None else select_violated(check(rest))
-        causes = {name: _name_cause(state, on_keys, violated[name]) for name in violated.keys() - remaining}
-        results = [
-            replace(remaining[one.level], account=one.account)
-            if one.level in violated.keys() & remaining
-            else one
-            for one in results
-        ]
-    for suspect in state.recorded.suspects:
-        if suspect.reading is not None and (open_levels := select_violated(results).keys() - causes):
+    if is_accepted:
+        state = replace(state, excuses={})
+    suspects = state.recorded.suspects
+    on_keys = [suspect for suspect in suspects if suspect.reading is None and suspect.keys != frozenset()]
+
+    def recheck(variant: Interpretation) -> dict[str, LevelResult]:
+        """Return the levels that are violated even without the excused keys."""
+        rest = _without_excused(variant, on_keys)
+        return {} if rest is None else select_violated(check(rest))
+
+    violated = select_violated(results)
+    causes: dict[str, str] = {}  # by level
+    if violated and (state.excuses or on_keys):
+        remaining = recheck(state)
+        for level, result in violated.items():
+            if level in remaining:
+                violated[level] = replace(remaining[level], account=result.account)
+            else:
+                causes[level] = _name_cause(state, on_keys, result)
+    for suspect in suspects:
+        unexplained = violated.keys() - causes.keys()
+        if suspect.reading is not None and unexplained:
             with suppress(DscheckError):  # that reading does not fit the data type
                 other = state.decisions.apply_to(replace(suspect.reading(), hints=state.recorded.hints))
-                rest = _without_excused(other, on_keys)
-                remaining = {} if rest is None else select_violated(check(rest))
-                causes |= dict.fromkeys(open_levels - remaining.keys(), _describe([suspect]))
-    return [
-        excuse(result, causes[result.level], is_accepted=is_accepted) if result.level in causes else result
-        for result in results
-    ]
+                causes |= dict.fromkeys(unexplained - recheck(other).keys(), _describe([suspect]))
+    for level, cause in causes.items():
+        violated[level] = excuse(violated[level], cause, is_accepted=is_accepted)
+    return [violated.get(result.level, result) for result in results]
 
 
 def excuse(result: LevelResult, cause: str, *, is_accepted: bool) -> LevelResult:

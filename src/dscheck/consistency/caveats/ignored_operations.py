@@ -54,7 +54,8 @@ def check_with_ignored(
     blank = ~used & mark_blank_transactions(history)
     ignored = ~used & ~blank & (history.outcome != FAIL)
     writers = ignored & ~history.calls(*(name for name in history.functions if _is_side_effect_free(name)))
-    writers &= not history.account.allow_vacuous  # the user accepts that they are left out
+    if history.account.allow_vacuous:  # the user accepts that they are left out
+        writers[:] = False
     violated = [result.level for result in results if result.verdict is Verdict.VIOLATED]
     if violated and (blank | writers).any():
         names = join_with_and(

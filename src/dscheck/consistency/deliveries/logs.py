@@ -17,7 +17,13 @@ import numpy as np
 
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.consistency.deliveries import transactions
-from dscheck.consistency.deliveries.records import LogRecord, date_assignments, extract_records, mark_polls
+from dscheck.consistency.deliveries.records import (
+    LogRecord,
+    date_assignments,
+    extract_records,
+    get_offset,
+    mark_polls,
+)
 from dscheck.consistency.level_result import Anomaly, Edge, Finding, Witness
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
@@ -55,14 +61,14 @@ class _OffsetIndex:
 
     def __init__(self, records: Iterable[LogRecord]) -> None:
         self._records = defaultdict[str, list[LogRecord]](list)
-        for record in sorted(records, key=_get_offset):
+        for record in sorted(records, key=get_offset):
             self._records[record.key].append(record)
 
     def find_between(self, before: LogRecord, after: LogRecord) -> Sequence[LogRecord]:
         """Return the records strictly between two records of one partition."""
         partition = self._records[before.key]
-        start = bisect_right(partition, _get_offset(before), key=_get_offset)
-        end = bisect_left(partition, _get_offset(after), key=_get_offset)
+        start = bisect_right(partition, get_offset(before), key=get_offset)
+        end = bisect_left(partition, get_offset(after), key=get_offset)
         return partition[start:end]
 
 
@@ -173,13 +179,13 @@ class LogChecker:
     def find_overtaken(self) -> Finding:
         """Find acknowledged records that no poll returned, although polls reached their offsets."""
         polled = {_identify(record) for record in self._polled}
-        furthest = {poll.key: poll for poll in sorted(self._polled, key=_get_offset)}
+        furthest = {poll.key: poll for poll in sorted(self._polled, key=get_offset)}
         finding = self._summarise(
             self._report_lost(send, furthest[send.key])
             for send in self._acknowledged
             if _identify(send) not in polled
             and send.key in furthest
-            and _get_offset(send) <= _get_offset(furthest[send.key])
+            and get_offset(send) <= get_offset(furthest[send.key])
         )
         return Finding(doubt="no record was polled") if self.is_vacuous else finding
 
@@ -370,12 +376,12 @@ class LogChecker:
         for send in self._acknowledged:
             while completed is not None and history.returned[completed.row] < history.invoked[send.row]:
                 greatest[completed.key] = max(
-                    greatest.get(completed.key, completed), completed, key=_get_offset
+                    greatest.get(completed.key, completed), completed, key=get_offset
                 )
                 completed = next(by_completion, None)
             sender = int(history.process[send.row]) if per_process else send.row
             for before in (None if per_process else greatest.get(send.key), latest.get((sender, send.key))):
-                if before is not None and _get_offset(send) <= _get_offset(before):
+                if before is not None and get_offset(send) <= get_offset(before):
                     sentence = (
                         f"{self._format_send(before)}, but {self._format_client(send)} later sent "
                         f"{self._format_value(send)} to offset {send.offset}"
@@ -389,7 +395,7 @@ class LogChecker:
             sentence = (
                 f"{self._format_client(after)} polled {_format_offset(after)} after offset {before.offset}"
             )
-            if _get_offset(after) <= _get_offset(before):
+            if get_offset(after) <= get_offset(before):
                 yield _Occurrence("nonmonotonic-poll", sentence, (before, after))
             elif skipped := index.find_between(before, after):
                 yield _Occurrence(
@@ -483,10 +489,6 @@ def _was_polled_in_place(
 def _format_offset(record: LogRecord) -> str:
     """Return `offset 3 of key orders`."""
     return f"offset {record.offset}" + (f" of key {record.key}" if record.key else "")
-
-
-def _get_offset(record: LogRecord) -> int:
-    return -1 if record.offset is None else record.offset
 
 
 class MissingRecords(NamedTuple):

@@ -138,6 +138,11 @@ def _is_record(value: Any) -> bool:
     return isinstance(value, tuple) and len(value) == 2 and (value[0] is None or is_number(value[0]))
 
 
+def get_offset(record: LogRecord) -> int:
+    """Return the offset of a record; -1 if it is unknown."""
+    return -1 if record.offset is None else record.offset
+
+
 def are_steps(value: Any) -> bool:
     """Whether a value is a list of steps in Jepsen's encoding."""
     return isinstance(value, tuple) and all(

@@ -15,7 +15,7 @@ from itertools import accumulate, pairwise
 from math import inf
 from typing import NamedTuple
 
-from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.deliveries.records import LogRecord, get_offset
 from dscheck.histories.history import History
 
 
@@ -125,17 +125,20 @@ class PartitionCoverage:
         succession.
         """
         timed = records if history.ordered_in_time else ()
-        by_return = sorted((int(history.returned[record.row]), _get_offset(record)) for record in timed)
+        by_return = sorted((int(history.returned[record.row]), get_offset(record)) for record in timed)
         self._returns = [position for position, _ in by_return]
         self._greatest = [-1, *accumulate((offset for _, offset in by_return), max)]
-        self._spans = list[tuple[int, int]]()
+        self._starts: list[int] = []
+        self._ends: list[int] = []
+        """The first and the last offset of each covered range. The ranges are disjoint and sorted."""
         for low, high in sorted(
-            (_get_offset(before), _get_offset(after)) for before, after in successive_polls
+            (get_offset(before), get_offset(after)) for before, after in successive_polls
         ):
-            if self._spans and low <= self._spans[-1][1] + 1:
-                self._spans[-1] = self._spans[-1][0], max(high, self._spans[-1][1])
+            if self._ends and low <= self._ends[-1] + 1:
+                self._ends[-1] = max(high, self._ends[-1])
             elif low <= high:
-                self._spans.append((low, high))
+                self._starts.append(low)
+                self._ends.append(high)
 
     def find_last_offset_before(self, moment: int) -> int:
         """Return the greatest offset that was known to be in use at a position in the history, or -1."""
@@ -143,8 +146,8 @@ class PartitionCoverage:
 
     def is_covered(self, low: int, high: int) -> bool:
         """Whether consumers passed all offsets strictly between these."""
-        index = bisect_right(self._spans, low + 1, key=lambda span: span[0]) - 1
-        return low + 1 >= high or (index >= 0 and high - 1 <= self._spans[index][1])
+        index = bisect_right(self._starts, low + 1) - 1
+        return low + 1 >= high or (index >= 0 and high - 1 <= self._ends[index])
 
 
 def find_torn_writes(
@@ -174,7 +177,7 @@ def find_torn_writes(
         if send in first_polls or send.key not in partitions:
             continue
         earlier = [
-            _get_offset(first_polls[other])
+            get_offset(first_polls[other])
             for other in sends[:index]
             if other in first_polls and other.key == send.key
         ]
@@ -187,9 +190,6 @@ def find_torn_writes(
             other for other in located if other.key == send.key and history.invoked[other.row] > committed
         ]
         low = max([partitions[send.key].find_last_offset_before(int(history.invoked[send.row])), *earlier])
-        if later and partitions[send.key].is_covered(low, _get_offset(high := min(later, key=_get_offset))):
+        high = min(later, key=get_offset, default=None)
+        if high is not None and partitions[send.key].is_covered(low, get_offset(high)):
             yield send, first_poll, high
-
-
-def _get_offset(record: LogRecord) -> int:
-    return -1 if record.offset is None else record.offset

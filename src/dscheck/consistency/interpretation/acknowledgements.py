@@ -60,13 +60,13 @@ def normalise_results(history: History, specification: Specification) -> tuple[H
     if not kinds:
         return history, ()
     datatype = "" if is_own(specification) else specification.name
-    is_open = (history.outcome == OK) & (history.result != NIL)
+    is_uninterpreted = (history.outcome == OK) & (history.result != NIL)
     if datatype == "kv":
         history, interpreted = interpret_deletes(history)
-        is_open[interpreted] = False
+        is_uninterpreted[interpreted] = False
     result, warnings, left_out = history.result.copy(), [], []
     for function in history.functions:
-        rows = np.flatnonzero(history.calls(function) & is_open)
+        rows = np.flatnonzero(history.calls(function) & is_uninterpreted)
         if datatype == "payments" and function == "pay":
             receipts = (history.values.value(code) for code in result[rows].tolist())
             is_acknowledged = np.array([*map(_is_acknowledgement, receipts)], np.bool_)
@@ -86,18 +86,10 @@ def normalise_results(history: History, specification: Specification) -> tuple[H
             continue
         echoes = _mark_echoes(history, rows, kinds[function])
         result[rows[echoes]] = NIL
-        codes, first, inverse = np.unique(result[rows[~echoes]], return_index=True, return_inverse=True)
+        others = rows[~echoes]
+        codes, first, inverse = np.unique(result[others], return_index=True, return_inverse=True)
         values = [history.values.value(code) for code in codes.tolist()]
-        meanings = [interpret_result(value, kinds[function]) for value in values]
-        if AMBIGUOUS in meanings:
-            index = meanings.index(AMBIGUOUS)
-            raise history.error_at(
-                int(rows[~echoes][first[index]]),
-                f"{function} returned {format_value(values[index])}, which is neither success nor failure",
-                fix=_REMEDIES[kinds[function]],
-            )
-        new_codes = np.array([history.values.code(meaning) for meaning in meanings], np.int64)
-        result[rows[~echoes]] = new_codes[inverse]
+        result[others] = _encode_meanings(history, values, others[first], function, kinds[function])[inverse]
         unchecked = [value for value in values if not _is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
             hint = _COUNTER_ADVICE if datatype == "counter" else ""
@@ -108,6 +100,18 @@ def normalise_results(history: History, specification: Specification) -> tuple[H
             left_out.append(_describe_unchecked(history, datatype, function, rows))
     account = history.account + Account(left_out=tuple(left_out))
     return replace(history, result=result, account=account), tuple(warnings)
+
+
+def _encode_meanings(
+    history: History, results: list[Any], rows: Codes, function: str, kind: ResultKind
+) -> Codes:
+    """Return the code of each result's meaning. For an ambiguous one, raise HistoryError at its row."""
+    meanings = [interpret_result(result, kind) for result in results]
+    if AMBIGUOUS in meanings:
+        index = meanings.index(AMBIGUOUS)
+        problem = f"{function} returned {format_value(results[index])}, which is neither success nor failure"
+        raise history.error_at(int(rows[index]), problem, fix=_REMEDIES[kind])
+    return np.array([history.values.code(meaning) for meaning in meanings], np.int64)
 
 
 def _describe_unchecked(history: History, datatype: str, function: str, rows: Codes) -> Omission:

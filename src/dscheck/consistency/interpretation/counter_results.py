@@ -71,11 +71,13 @@ def _compute_bounds(history: History, amounts: _Amounts, rows: Codes) -> tuple[_
     sort_key = key * (len(moments) + 1) + moment  # by key, then by time
     invocations, completions = sort_key[: len(changes)], sort_key[len(changes) :]
     order = np.argsort(invocations)
+    # For each row, the updates from `first` to `last` are on its key, and began before it completed.
     first = np.searchsorted(invocations[order], key[len(changes) :] * (len(moments) + 1))
     last = np.searchsorted(invocations[order], completions)
-    sums = [np.append(0, np.cumsum(limit(amounts[changes[order]], 0))) for limit in (np.minimum, np.maximum)]
-    below, above = (sum_[last] - sum_[first] for sum_ in sums)
-    return below, above
+    sorted_amounts = amounts[changes[order]]
+    decrements = np.append(0, np.cumsum(np.minimum(sorted_amounts, 0)))  # prefix sums
+    increments = np.append(0, np.cumsum(np.maximum(sorted_amounts, 0)))
+    return decrements[last] - decrements[first], increments[last] - increments[first]
 
 
 def treat_as_previous_values(history: History) -> History:

@@ -86,11 +86,8 @@ def _detect_name(history: History) -> str:
         )
     candidates = list_fitting_types(used) if used else []
     if candidates:
-        return _disambiguate(
-            history,
-            next((name for name in candidates if _accepts_initial(name, initial)), candidates[0]),
-            used,
-        )
+        name = next((name for name in candidates if _accepts_initial(name, initial)), candidates[0])
+        return _disambiguate(history, name, used)
     found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")
     raise DscheckError(
         f"{history.name} has the functions {shorten_input(found)}: no data type is "
@@ -138,12 +135,11 @@ def _disambiguate(history: History, name: str, used: set[str]) -> str:
     """Choose between data types that share their functions, by the types of the results."""
     if name == "cas-register" and "cas" not in used:
         collection_types: dict[type, str] = {tuple: "append-list", frozenset: "set", dict: "bank"}
-        candidates = (
-            (collection_types.get(kind) for kind in _list_result_types(history, "read"))
-            if used == {"read"}
-            else ()
-        )
-        return next(filter(None, candidates), "register")
+        if used == {"read"}:
+            for kind in _list_result_types(history, "read"):
+                if kind in collection_types:
+                    return collection_types[kind]
+        return "register"
     if name == "set" and used <= {"add", "read"}:
         kinds = set(_list_result_types(history, "read"))
         is_counter = kinds & set(_NUMBERS) or (str in kinds and _adds_numbers(history))

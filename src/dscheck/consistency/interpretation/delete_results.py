@@ -33,6 +33,7 @@ def interpret_deletes(history: History) -> tuple[History, Codes]:
     is_written = np.isin(codes, history.argument[history.outcome != FAIL])
     meanings: list[Any] = [_interpret(value) for value in values]
     if None in meanings and 2 * is_written[inverse].sum() > len(rows):
+        # Most results are values that were written, so a delete returns the value that it removed.
         meanings = [_interpret(value) if isinstance(value, bool) else (REMOVED, value) for value in values]
     elif None in meanings and not any(isinstance(value, bool | str) for value in values):
         return history, rows[:0]  # 0 and 1 are no counts beside other numbers

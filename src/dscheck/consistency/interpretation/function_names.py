@@ -53,19 +53,21 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
         for datatype, match in matches
         if len(match) == len(used)
     }
+    # Prefer the types whose own names differ from these only in spelling.
     literal = {
         datatype: mapping
         for datatype, mapping in mappings.items()
         if all(simplify_name(name) == simplify_name(own) for name, own in mapping.items())
     }
     mappings = _drop_unlikely(history, literal or mappings)
+    # Types that rename the functions alike are no ambiguity; the likeliest of them stands for all.
     distinct = {frozenset(mapping.items()): name for name, mapping in reversed(mappings.items())}
     if len(distinct) > 1:
         raise DscheckError(
             f"{history.name} has the functions {', '.join(sorted(used))}, and they may be those of a "
             f"{' or a '.join(sorted(distinct.values()))}: name it with {format_option('model')}"
         )
-    return dict[str, str](*distinct)
+    return next(iter(mappings.values()), {})
 
 
 def _drop_unlikely(history: History, mappings: dict[str, dict[str, str]]) -> dict[str, dict[str, str]]:
@@ -74,16 +76,17 @@ def _drop_unlikely(history: History, mappings: dict[str, dict[str, str]]) -> dic
     if "cas-register" in mappings:
         unlikely.add("set")  # `_are_writes_adds` looks at the values later
         if "kv" in mappings:  # both give these functions the same meaning
-            kv, register = (
-                sum(old.lower() != new for old, new in mappings[one].items())
-                for one in ("kv", "cas-register")
-            )
-            unlikely.add("cas-register" if kv < register and "cas" not in mappings["kv"].values() else "kv")
+            is_kv_closer = _count_renamed(mappings["kv"]) < _count_renamed(mappings["cas-register"])
+            unlikely.add("cas-register" if is_kv_closer and "cas" not in mappings["kv"].values() else "kv")
     elif "append-list" in mappings:
         unlikely.add("kv")
     elif {"kv", "set"} <= mappings.keys():
         unlikely.add("kv" if _has_elements(history, mappings["set"]) else "set")
     return {datatype: mapping for datatype, mapping in mappings.items() if datatype not in unlikely}
+
+
+def _count_renamed(mapping: Mapping[str, str]) -> int:
+    return sum(old.lower() != new for old, new in mapping.items())
 
 
 def _has_elements(history: History, mapping: Mapping[str, str]) -> bool:

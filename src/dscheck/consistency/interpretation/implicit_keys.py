@@ -63,7 +63,8 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
         and not (keys[not_failed] == NIL).any()
         and _mark_strings(history, keys[not_failed]).all()
     )
-    if not fits or (len(codes) > 1 and (keys == history.process)[not_failed].all()):
+    names_the_caller = len(codes) > 1 and (keys == history.process)[not_failed].all()
+    if not fits or names_the_caller:
         problem = f"{function} takes no argument, but was called with {example}"
         raise history.error_at(row, problem, fix=_REMEDY)
     warning = f"the argument of {function}, such as {example}, is read as the key"

@@ -96,8 +96,7 @@ def _reject_per_key_values(history: History, specification: Specification, initi
     if keys.issuperset(initial):
         raise DscheckError(
             f"{format_literal(initial)} looks like a value for each key, but `initial` applies to every key: "
-            "if "
-            "they differ, record a write of each as the first operations"
+            "if they differ, record a write of each as the first operations"
         )
 
 
@@ -123,8 +122,10 @@ def add_initial_puts(history: History, function: str) -> History:
         "returned": invoked + 1,
         "line": np.zeros(count, np.int64),
     }
-    columns |= {} if history.file is None else {"file": np.zeros(count, np.int32)}
-    columns |= {} if history.final is None else {"final": np.zeros(count, np.bool_)}
+    if history.file is not None:
+        columns["file"] = np.zeros(count, np.int32)
+    if history.final is not None:
+        columns["final"] = np.zeros(count, np.bool_)
     extended: dict[str, Any] = {
         name: np.concatenate([getattr(history, name), column]) for name, column in columns.items()
     }
@@ -143,9 +144,8 @@ def strip_initial_elements(history: History) -> History:
 
     def strip(codes: Codes) -> Codes:
         distinct, inverse = np.unique(codes, return_inverse=True)
-        return np.array([_strip_prefix(values, code, prefix) for code in distinct.tolist()], np.int64)[
-            inverse
-        ]
+        stripped = [_strip_prefix(values, code, prefix) for code in distinct.tolist()]
+        return np.array(stripped, np.int64)[inverse]
 
     reads = history.calls("read") & (history.outcome == OK)
     result, micro = history.result.copy(), history.micro

@@ -45,11 +45,11 @@ def suggest_reentrant_lock(history: History, name: str, rows: Sequence[int]) -> 
     """Return advice if a process acquires the lock twice in `rows`, possibly while holding it."""
     acquires = history.calls("acquire")
     acquisitions = [row for row in rows if acquires[row]]
-    if name not in (*_LOCKS, "owned-lock") or len({history.process[row] for row in acquisitions}) == len(
-        acquisitions
-    ):
+    has_repeat = len({history.process[row] for row in acquisitions}) < len(acquisitions)
+    if name not in (*_LOCKS, "owned-lock") or not has_repeat:
         return ()
-    if np.isin(_count_holds(history)[1], (0, 1)).all():
+    _, held = _count_holds(history)
+    if np.isin(held, (0, 1)).all():
         return ()
     return (f"if its owner may acquire it again, use {format_option('model', 'reentrant-lock')}",)
 
@@ -61,7 +61,11 @@ def _count_holds(history: History) -> tuple[Codes, Codes]:
     releases = history.calls("release") & succeeded & (history.outcome == OK)
     rows = np.flatnonzero(acquires | releases)
     rows = rows[np.lexsort((history.invoked[rows], history.process[rows], history.key[rows]))]
-    held = np.cumsum(np.where(acquires[rows], 1, -1))
-    first = np.append(True, (np.diff(history.process[rows]) != 0) | (np.diff(history.key[rows]) != 0))
-    before = (np.append(0, held[:-1])[first[: len(rows)]])[np.cumsum(first[: len(rows)]) - 1]
-    return rows, held - before
+    changes = np.where(acquires[rows], 1, -1)
+    # The running sum must start again at the first row of each process on each lock.
+    is_first = np.ones(len(rows), np.bool_)
+    is_first[1:] = (np.diff(history.process[rows]) != 0) | (np.diff(history.key[rows]) != 0)
+    group = np.cumsum(is_first) - 1
+    total = np.cumsum(changes)
+    total_before_group = (total - changes)[is_first]
+    return rows, total - total_before_group[group]

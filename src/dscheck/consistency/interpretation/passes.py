@@ -1,7 +1,7 @@
 """Interpret a history, as a list of passes.
 
 Some passes *decide* something for the whole history: the names of the functions, the levels and the data
-type. `Interpretation.apply_to` runs the same passes on a partition or on another reading, with those
+type. `Decisions.apply_to` runs the same passes on a partition or on another reading, with those
 decisions kept.
 """
 
@@ -203,8 +203,10 @@ def _name_functions(state: Interpretation) -> Interpretation:
         return replace(state, history=renamed, recorded=renamed)
     renamed = canonicalise_functions(history, model)
     names = {name: name for name in history.functions}
-    for row in () if renamed is history else np.unique(history.function, return_index=True)[1]:
-        names[history.functions[history.function[row]]] = renamed.functions[renamed.function[row]]
+    if renamed is not history:
+        _, first_calls = np.unique(history.function, return_index=True)
+        for row in first_calls:
+            names[history.functions[history.function[row]]] = renamed.functions[renamed.function[row]]
     return replace(state, history=renamed, recorded=renamed).decide(names=names)
 
 

@@ -45,7 +45,7 @@ def validate_positions(history: History) -> None:
     if not len(events):
         return
     first, span = int(events.min()), int(events.max()) - int(events.min()) + 1
-    if span <= 8 * len(events):
+    if span <= 8 * len(events):  # then a bitmap is faster than sorting
         taken = np.zeros(span, np.bool_)
         taken[events - first] = True
         distinct_count = int(np.count_nonzero(taken))
@@ -112,11 +112,9 @@ class BackToBack:
         assert self.history.return_time is not None
         _, sizes = np.unique(self.history.return_time[self.first], return_counts=True)
         several = sizes[sizes > 1].tolist()
-        return (
-            _MAX_ORDERINGS + 1
-            if len(several) > 7 or max(several, default=1) > 5
-            else prod(map(factorial, several))
-        )
+        if len(several) > 7 or max(several, default=1) > 5:  # 2**8 and 6! both exceed the limit
+            return _MAX_ORDERINGS + 1
+        return prod(map(factorial, several))
 
     def _permute(self, group: _Indices) -> Iterator[tuple[int, ...]]:
         """Yield the orders of one instant's pairs that respect program order."""
@@ -163,6 +161,7 @@ def find_back_to_back(history: History) -> BackToBack | None:
     """Find the operations that touch or overlap the previous one of their process; None if there are none."""
     rows = np.flatnonzero(history.outcome != FAIL)
     rows = rows[np.lexsort((history.invoked[rows], history.process[rows]))]
+    # Pair each operation with the last successful one before it in this order.
     completed = np.where(history.outcome[rows] == OK, np.arange(len(rows)), -1)
     last = np.maximum.accumulate(completed)[:-1] if len(rows) else completed
     later = np.flatnonzero(last >= 0)

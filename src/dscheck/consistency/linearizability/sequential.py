@@ -44,14 +44,8 @@ def check(history: History, table: TransitionTable, level: str, limits: Limits) 
     try:
         search = HistorySearch.prepare(history, table, budget.remaining())
     except OutOfTimeError:
-        return _build_result(
-            level,
-            Verdict.UNDECIDED,
-            history,
-            budget,
-            _SEARCH,
-            "the time limit was reached before the search began",
-        )
+        progress = "the time limit was reached before the search began"
+        return _build_result(level, Verdict.UNDECIDED, history, budget, _SEARCH, progress)
     objects = list(range(len(search.operations.keys)))
     undecided: list[int] = []
     violations: list[tuple[int, SequentialReport]] = []

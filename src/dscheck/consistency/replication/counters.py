@@ -104,7 +104,8 @@ def _add_up(history: History, updates: Sequence[int], read: int) -> _Totals:
     for row in updates:
         argument = history.values.value(int(history.argument[row]))
         amount = require_integer(1 if argument is None else argument, row)
-        amount *= -1 if history.functions[history.function[row]] == "dec" else 1
+        if history.functions[history.function[row]] == "dec":
+            amount = -amount
         if history.returned[row] < history.invoked[read]:
             acknowledged += amount
         else:

@@ -106,7 +106,8 @@ class GrowOnlySet:
 
     def find_unexpected(self, read: int) -> Iterator[_Occurrence]:
         """Yield an occurrence if a final read has an element that cannot have been added."""
-        for element in sorted(self.get_elements(read) - self._initial - self._first_possible_adds.keys())[:1]:
+        if unexpected := self.get_elements(read) - self._initial - self._first_possible_adds.keys():
+            element = min(unexpected)
             failed = [self._first_adds[element]] if element in self._first_adds else []
             sentence = (
                 f"the final read of {format_transaction(self.history, read)} has {self._format(element)}, "

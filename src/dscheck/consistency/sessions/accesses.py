@@ -14,7 +14,7 @@ appends and deletes. Micro-operations become separate accesses: atomicity is lef
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 import numpy as np
@@ -42,6 +42,12 @@ DIFFERS: Final = 16
 """The read of a compare-and-set whose comparison failed."""
 
 NO_ACCESS: Final = 2**32 - 1
+
+# The engine gives the source of a read as the access that wrote its value. There are two special sources.
+INITIAL_SOURCE: Final = -1
+"""The source of a read of the initial value."""
+NOT_A_READ: Final = -2
+"""The source of a write."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,21 +82,28 @@ class SessionAccesses:
 class _AccessBatches:
     """Batches of accesses, before they are sorted."""
 
-    row: list[IntArray]
-    position: list[IntArray]
-    write: list[IntArray]
-    key: list[IntArray]
-    value: list[IntArray]
-    flags: list[IntArray]
+    row: list[IntArray] = field(default_factory=list)
+    position: list[IntArray] = field(default_factory=list)
+    write: list[IntArray] = field(default_factory=list)
+    key: list[IntArray] = field(default_factory=list)
+    value: list[IntArray] = field(default_factory=list)
+    flags: list[IntArray] = field(default_factory=list)
 
     def add(
-        self, row: IntArray, position: int | IntArray, write: int, key: IntArray, value: IntArray, flags: int
+        self,
+        row: IntArray,
+        key: IntArray,
+        value: IntArray,
+        *,
+        is_write: bool,
+        position: int | IntArray = 0,
+        flags: int | IntArray = 0,
     ) -> None:
         """Add accesses of one kind. `position` orders the accesses within a row."""
-        zeros = np.full(len(row), 0, np.int64)
+        zeros = np.zeros(len(row), np.int64)
         self.row.append(row)
         self.position.append(zeros + position)
-        self.write.append(zeros + write)
+        self.write.append(zeros + int(is_write))
         self.key.append(key)
         self.value.append(value)
         self.flags.append(zeros + flags)
@@ -100,14 +113,14 @@ def extract_accesses(history: History) -> SessionAccesses:
     """Extract the accesses. Raise DscheckError unless the history is of registers or lists."""
     _validate_functions(history)
     history = strip_initial_elements(history) if _has_appends(history) else history
-    parts = _AccessBatches([], [], [], [], [], [])
+    parts = _AccessBatches()
     failed_comparisons, rejected_values = _add_single_operations(history, parts)
     _add_micro_operations(history, parts)
     row, micro_position, write, key, value, flags = (
         np.concatenate([np.zeros(0, np.int64), *column])
         for column in (parts.row, parts.position, parts.write, parts.key, parts.value, parts.flags)
     )
-    flags |= PENDING * ((history.outcome[row] == INFO) & (write != 0))
+    flags[(history.outcome[row] == INFO) & (write != 0)] |= PENDING
     session, processes, first_pending = _assign_sessions(history)
     position = history.invoked
     order = np.lexsort((micro_position, position[row], session[row]))
@@ -123,7 +136,8 @@ def extract_accesses(history: History) -> SessionAccesses:
     real_session_count = int(np.searchsorted(used, first_pending))
     before = _find_predecessors(session_numbers, position[row], processes[used], real_session_count)
     invoke_times, return_times = history.invoke_time, history.return_time
-    has_clock = invoke_times is not None and return_times is not None
+    if invoke_times is None or return_times is None:
+        invoke_times, return_times = history.invoked, history.returned
     columns: dict[str, npt.NDArray[np.generic]] = {
         "session": session_numbers.astype(np.uint32),
         "before": before.astype(np.uint32),
@@ -135,8 +149,8 @@ def extract_accesses(history: History) -> SessionAccesses:
         "row": row.astype(np.uint32),
         "begin": history.invoked[row],
         "end": history.returned[row],
-        "started": invoke_times[row] if invoke_times is not None and has_clock else history.invoked[row],
-        "ended": return_times[row] if return_times is not None and has_clock else history.returned[row],
+        "started": invoke_times[row],
+        "ended": return_times[row],
     }
     columns["earlier"], columns["later"] = _order_by_commit_timestamp(history, columns)
     return SessionAccesses(
@@ -168,11 +182,11 @@ def _select_calls(
 def _add_single_operations(history: History, parts: _AccessBatches) -> tuple[int, dict[int, set[int]]]:
     """Add the non-transactional operations. Return the count of failed comparisons, and rejected values."""
     reads = np.flatnonzero(_select_calls(history, READS) & (history.outcome == OK))
-    parts.add(reads, 0, 0, history.key[reads], history.result[reads], 0)
+    parts.add(reads, history.key[reads], history.result[reads], is_write=False)
     writes = np.flatnonzero(_select_calls(history, WRITES))
     deletes = _select_calls(history, frozenset({"delete"}))[writes]
     value = np.where(deletes, NIL, history.argument[writes])
-    parts.add(writes, 0, 1, history.key[writes], value, 0)
+    parts.add(writes, history.key[writes], value, is_write=True)
     cas_rows = np.flatnonzero(_select_calls(history, frozenset({CAS}), include_failed=True))
     if not len(cas_rows):
         return 0, {}
@@ -186,10 +200,9 @@ def _add_single_operations(history: History, parts: _AccessBatches) -> tuple[int
     equal = (history.result[rows] != history.values.code(False)) | (history.outcome[rows] == INFO)
     swapped, key = rows[equal], history.key[rows]
     read_flags = np.where(history.outcome[swapped] == INFO, RIDER, 0)
-    parts.add(swapped, 0, 0, key[equal], old[equal], 0)
-    parts.flags[-1] += read_flags
-    parts.add(swapped, 1, 1, key[equal], new[equal], CHAINED)
-    parts.add(rows[~equal], 0, 0, key[~equal], old[~equal], DIFFERS)
+    parts.add(swapped, key[equal], old[equal], is_write=False, flags=read_flags)
+    parts.add(swapped, key[equal], new[equal], is_write=True, position=1, flags=CHAINED)
+    parts.add(rows[~equal], key[~equal], old[~equal], is_write=False, flags=DIFFERS)
     for key_code, value in zip(key[~equal].tolist(), new[~equal].tolist(), strict=True):
         rejected_values.setdefault(key_code, set()).add(value)
     return int((~equal).sum()), rejected_values
@@ -224,13 +237,14 @@ def _add_micro_operations(history: History, parts: _AccessBatches) -> None:
     position = np.arange(len(row)) - micro.offsets[row]
     happened = history.outcome[row] != FAIL
     reads = np.flatnonzero((micro.kind == READ) & (history.outcome[row] == OK))
-    parts.add(row[reads], position[reads], 0, micro.key[reads], micro.value[reads], 0)
+    parts.add(row[reads], micro.key[reads], micro.value[reads], is_write=False, position=position[reads])
     writes = np.flatnonzero((micro.kind != READ) & happened)
     value = np.where(micro.kind[writes] == DELETE, NIL, micro.value[writes])
-    parts.add(row[writes], position[writes], 1, micro.key[writes], value, 0)
     order = np.lexsort((position[writes], micro.key[writes], row[writes]))
     is_overwritten = (np.diff(row[writes][order]) == 0) & (np.diff(micro.key[writes][order]) == 0)
-    parts.flags[-1][order[:-1][is_overwritten]] |= SHADOWED
+    flags = np.zeros(len(writes), np.int64)
+    flags[order[:-1][is_overwritten]] = SHADOWED
+    parts.add(row[writes], micro.key[writes], value, is_write=True, position=position[writes], flags=flags)
 
 
 def _assign_sessions(history: History) -> tuple[IntArray, IntArray, int]:

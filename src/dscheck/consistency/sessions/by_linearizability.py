@@ -30,12 +30,10 @@ def decide_remaining(
     results: Mapping[BoundedLevel, LevelResult], history: History, implications: Implications, limits: Limits
 ) -> dict[BoundedLevel, LevelResult]:
     """Decide the undecided levels that follow from other results or from linearizability."""
-    decided = {
-        level: _mark_implied(level, result, result.implied_by)
-        if result.verdict is Verdict.HOLDS and result.implied_by
-        else result
-        for level, result in zip(results, propagate_verdicts(results.values(), implications), strict=True)
-    }
+    decided = dict(zip(results, propagate_verdicts(results.values(), implications), strict=True))
+    for level, result in decided.items():
+        if result.verdict is Verdict.HOLDS and result.implied_by:
+            decided[level] = _mark_implied(level, result, result.implied_by)
     undecided = [
         level
         for level, result in decided.items()

@@ -56,11 +56,14 @@ def _subdivide_nanoseconds(
     order = order[positions[order] != NEVER]
     sorted_times, is_invocation = times[order], order < count
     steps = np.diff(sorted_times)
+    # An invocation needs a new tick if it directly follows a completion with the same timestamp.
     needs_tick = np.append(False, is_invocation[1:] & ~is_invocation[:-1] & (steps == 0))
     if not len(sorted_times) or bool((steps < 0).any()) or not needs_tick.any():
         return invoke_times, return_times, 1
+    # The rank of an event is the number of ticks since the first event with the same timestamp.
     tick_count = np.cumsum(needs_tick)
-    rank = tick_count - np.maximum.accumulate(np.where(np.append(True, steps > 0), tick_count, 0))
+    is_new_timestamp = np.append(True, steps > 0)
+    rank = tick_count - np.maximum.accumulate(np.where(is_new_timestamp, tick_count, 0))
     tick, first = int(rank.max()) + 1, int(sorted_times[0])
     if (int(sorted_times[-1]) - first + 1) * tick >= _MAX_TICKS:
         return invoke_times, return_times, 1

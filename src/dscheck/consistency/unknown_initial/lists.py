@@ -22,15 +22,8 @@ class Lists:
     initial: Any = None
 
     def __init__(self, history: History) -> None:
-        micro = history.micro
-        assert micro is not None
         self._values = history.values
-        rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
-        begins = np.where(history.outcome == FAIL, NEVER, history.invoked if history.ordered_in_time else -1)
-        appends = (
-            column[micro.kind == APPEND][::-1].tolist() for column in (micro.key, micro.value, begins[rows])
-        )
-        first_appends = {(key, element): begin for key, element, begin in zip(*appends, strict=True)}
+        first_appends = _find_first_appends(history)
         reads, first_ends = defaultdict[int, set[int]](set), dict[int, int]()
         seen = list_observed(history)
         ends = history.returned[seen.row].tolist()
@@ -38,13 +31,20 @@ class Lists:
             reads[key].add(value)
             first_ends[key] = min(end, first_ends.get(key, NEVER))
         self._prefixes = {key: self._find_common_prefix(codes) for key, codes in reads.items()}
+        """For each key, the prefix that all reads share. The initial list is a prefix of that."""
         self._shortest: dict[int, int] = {}
+        """The least length of the initial list: it must reach the last element that was never appended."""
         self.likely: dict[int, int] = {}
+        """The likeliest initial list: it also reaches the last element that was read before its append."""
         for key, prefix in self._prefixes.items():
-            appended = list(enumerate((first_appends.get((key, element)) for element in prefix), 1))
-            self._shortest[key] = max((size for size, begin in appended if begin is None), default=0)
-            if late := [size for size, begin in appended if begin is None or begin > first_ends[key]]:
-                self.likely[key] = self._encode(prefix[: late[-1]])
+            likely_size = 0
+            for size, element in enumerate(prefix, 1):
+                if (key, element) not in first_appends:
+                    self._shortest[key] = likely_size = size
+                elif first_appends[key, element] > first_ends[key]:
+                    likely_size = size
+            if likely_size:
+                self.likely[key] = self._encode(prefix[:likely_size])
 
     def list_choices(self, part: History, key: int) -> list[int]:
         """Return the possible initial values of a key: each has the elements that were never appended."""
@@ -76,3 +76,14 @@ class Lists:
 
     def _encode(self, items: Sequence[int]) -> int:
         return self._values.code(tuple(map(self._values.value, items))) if items else NIL
+
+
+def _find_first_appends(history: History) -> dict[tuple[int, int], int]:
+    """Map each key and element to the invocation of its first append; NEVER if that failed."""
+    micro = history.micro
+    assert micro is not None
+    begins = np.where(history.outcome == FAIL, NEVER, history.invoked if history.ordered_in_time else -1)
+    begins = np.repeat(begins, np.diff(micro.offsets))
+    appends = np.flatnonzero(micro.kind == APPEND)[::-1]  # backwards, so that the first one stays in the map
+    elements = zip(micro.key[appends].tolist(), micro.value[appends].tolist(), strict=True)
+    return dict(zip(elements, begins[appends].tolist(), strict=True))

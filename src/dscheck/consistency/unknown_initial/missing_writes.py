@@ -12,7 +12,7 @@ from collections import defaultdict
 from dataclasses import replace
 from functools import partial
 from itertools import chain
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -40,14 +40,14 @@ def excuse_missing_writes(
     violated = select_violated(results)
     if not (violated and state.decisions.is_initial_unknown):
         return results
-    early, ended, late = _mark_ends(state.history)
-    outer = early | _mark_new_results(state.history, late)
+    margins = _mark_margins(state.history)
+    outer = margins.early | _mark_new_results(state.history, margins.late)
     doubtful = outer | _mark_reads_of_old_versions(state)
     if not doubtful.any():
         return results
     remaining = select_violated(check(state.change(partial(forget_outcomes, doubtful))))
     if atomic := (violated.keys() - remaining.keys()).intersection(_ATOMIC_LEVELS):
-        later = select_violated(check(state.change(partial(forget_outcomes, outer)).without(ended)))
+        later = select_violated(check(state.change(partial(forget_outcomes, outer)).without(margins.ended)))
         remaining |= {level: later[level] for level in atomic & later.keys()}
 
     def confirm(result: LevelResult) -> LevelResult:
@@ -58,16 +58,22 @@ def excuse_missing_writes(
     return [confirm(result) if result.level in violated else result for result in results]
 
 
-def _mark_ends(history: History) -> tuple[Rows, Rows, Rows]:
-    """Return three masks of calls.
+class _Margins(NamedTuple):
+    """The calls near the beginning and the end of a log."""
 
-    They are those that may precede a missing call, those of them that end before all others begin, and those
-    that may follow a missing call.
-    """
+    early: Rows
+    """The calls that may precede a missing call."""
+    ended: Rows
+    """The early calls that end before any later call begins."""
+    late: Rows
+    """The calls that may follow a missing call."""
+
+
+def _mark_margins(history: History) -> _Margins:
     has_returned = history.returned != NEVER
     if not (history.ordered_in_time and has_returned.any()):
         none = np.zeros(len(history), np.bool_)
-        return none, none, none
+        return _Margins(none, none, none)
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None:
         starts, ends = history.invoked, history.returned
@@ -77,7 +83,8 @@ def _mark_ends(history: History) -> tuple[Rows, Rows, Rows]:
     last_ends = reduce_groups(np.maximum, ends, process, at=process)
     early = starts < min(starts.min() + longest, first_starts.max())
     late = ends > max(ends.max() - longest, last_ends.min())
-    return early, early & (history.returned < history.invoked[~early].min()), late
+    ended = early & (history.returned < history.invoked[~early].min())
+    return _Margins(early, ended, late)
 
 
 def _mark_new_results(history: History, late: Rows) -> Rows:
@@ -85,9 +92,8 @@ def _mark_new_results(history: History, late: Rows) -> Rows:
     seen, written = list_observed(history), list_written(history)
     if history.micro is None:  # also the results of other calls than reads, such as `contains`
         rows = np.flatnonzero((history.outcome == OK) & (history.result != NIL))
-        others = (rows, history.key[rows], history.result[rows])
-        seen = Accesses(*map(np.concatenate, zip(seen, others, strict=True)))
-    rows, keys, values = map(np.concatenate, zip(seen, written, strict=True))
+        seen = seen.join(Accesses(rows, history.key[rows], history.result[rows]))
+    rows, keys, values = seen.join(written)
     elements = np.where(history.calls("contains"), history.argument, NIL)[rows]
     observed, known = np.split(number_groups(keys, values, elements), [len(seen.row)])
     is_new = late[seen.row] & ~np.isin(observed, np.concatenate([known, observed[~late[seen.row]]]))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from enum import IntEnum
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -19,8 +20,6 @@ from dscheck.histories.history import DELETE, FAIL, NEVER, OK, READ, WRITE, Hist
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.key_value import describes_key
 
-"""The functions that leave a register with their argument, which is nil for a delete."""
-
 
 class Accesses(NamedTuple):
     """Values that were observed, or that were written, as columns."""
@@ -28,6 +27,20 @@ class Accesses(NamedTuple):
     row: npt.NDArray[np.int64]
     key: Codes
     value: Codes
+
+    def join(self, other: Accesses) -> Accesses:
+        return Accesses(*(np.concatenate(columns) for columns in zip(self, other, strict=True)))
+
+
+class _Rank(IntEnum):
+    """The reasons to take an observed value for the initial one, the strongest first."""
+
+    NEVER_WRITTEN = 0
+    ALL_WRITES_FAILED = 1
+    WRITTEN_LATER = 2
+    KEY_HAS_REPEATS = 3
+    """Unique values make the check fast, so a written value is tried first only if values repeat anyway."""
+    UNLIKELY = 4
 
 
 class Registers:
@@ -37,30 +50,18 @@ class Registers:
 
     def __init__(self, history: History) -> None:
         self._unseen = history.values.code(UNSEEN)
-        seen, written = list_observed(history), list_written(history)
+        seen = list_observed(history)
         seen = Accesses(*(column[history.outcome[seen.row] == OK] for column in seen))
-        keys = np.concatenate([seen.key, written.key])
-        pair, pair_written = np.split(
-            number_groups(keys, np.concatenate([seen.value, written.value])), [len(seen.row)]
-        )
-        happened = history.outcome[written.row] != FAIL
-        begins = history.invoked[written.row[happened]]
-        first_write = reduce_groups(np.minimum, begins, pair_written[happened], at=pair)
-        is_repeat = np.bincount(pair_written)[pair_written] > 1
-        reasons = [
-            ~np.isin(pair, pair_written),
-            first_write == NEVER,
-            (history.returned[seen.row] < first_write) & history.ordered_in_time,
-            np.isin(seen.key, written.key[is_repeat]),  # otherwise, unique values make the check fast
-        ]
-        rank = np.select(reasons, range(len(reasons)), len(reasons))
+        rank = _rank_as_initial(history, seen)
         order = np.lexsort((seen.row, rank))
-        best = order[np.unique(seen.key[order], return_index=True)[1]]
-        best = best[rank[best] < len(reasons)]
+        _, first_of_key = np.unique(seen.key[order], return_index=True)
+        best = order[first_of_key]
+        best = best[rank[best] != _Rank.UNLIKELY]
         self.likely: dict[int, int] = dict(
             zip(seen.key[best].tolist(), seen.value[best].tolist(), strict=True)
         )
-        self.forced = {key: self.likely[key] for key in seen.key[reasons[0]].tolist()}
+        """The likeliest initial value of each key that has one."""
+        self.forced = {key: self.likely[key] for key in seen.key[rank == _Rank.NEVER_WRITTEN].tolist()}
         """A value that no operation tried to write must be the initial one."""
 
     def list_choices(self, part: History, key: int) -> list[int]:
@@ -72,6 +73,7 @@ class Registers:
 
     def apply(self, history: History, chosen: Mapping[int, int]) -> History:
         """Return the history in which UNSEEN is the initial value of every key."""
+        # The final NEVER keeps the result of each binary search in range.
         keys = np.array([*sorted(chosen), NEVER], np.int64)
         values = np.array([*(chosen[key] for key in keys[:-1].tolist()), NEVER], np.int64)
 
@@ -80,12 +82,13 @@ class Registers:
             return np.where(mask & (keys[index] == key) & (values[index] == value), self._unseen, value)
 
         argument = rename(history.key, history.argument, history.calls(*OVERWRITES))
-        swaps = _list_swaps(history)
-        old, new = (rename(history.key[swaps[0]], column).tolist() for column in swaps[1:])
-        for row, *pair in zip(swaps[0].tolist(), old, new, strict=True):
+        swaps, old, new = _list_swaps(history)
+        old, new = rename(history.key[swaps], old), rename(history.key[swaps], new)
+        for row, *pair in zip(swaps.tolist(), old.tolist(), new.tolist(), strict=True):
             if self._unseen in pair:
                 argument[row] = history.values.code(tuple(map(history.values.value, pair)))
         functions, function = history.functions, history.function
+        # If nil was renamed, a delete writes the new name.
         if (restores := history.calls("delete") & (argument != NIL)).any():
             functions = tuple(dict.fromkeys([*functions, "put"]))
             function = np.where(restores, np.uint16(functions.index("put")), function)
@@ -104,6 +107,25 @@ class Registers:
             result=result,
             micro=micro,
         )
+
+
+def _rank_as_initial(history: History, seen: Accesses) -> npt.NDArray[np.int64]:
+    """Return the `_Rank` of each observed value."""
+    written = list_written(history)
+    both = seen.join(written)
+    # A version is a pair of a key and a value.
+    seen_version, written_version = np.split(number_groups(both.key, both.value), [len(seen.row)])
+    happened = history.outcome[written.row] != FAIL
+    begins = history.invoked[written.row[happened]]
+    first_write = reduce_groups(np.minimum, begins, written_version[happened], at=seen_version)
+    is_repeat = np.bincount(written_version)[written_version] > 1
+    conditions = {
+        _Rank.NEVER_WRITTEN: ~np.isin(seen_version, written_version),
+        _Rank.ALL_WRITES_FAILED: first_write == NEVER,
+        _Rank.WRITTEN_LATER: (history.returned[seen.row] < first_write) & history.ordered_in_time,
+        _Rank.KEY_HAS_REPEATS: np.isin(seen.key, written.key[is_repeat]),
+    }
+    return np.select(list(conditions.values()), list(conditions), _Rank.UNLIKELY)
 
 
 def can_rename(history: History) -> bool:
@@ -140,8 +162,7 @@ def _with_steps(history: History, accesses: Accesses, *, is_read: bool) -> Acces
         return accesses
     rows = np.repeat(np.arange(len(history)), np.diff(micro.offsets))
     kept = (micro.kind == READ) & (history.outcome[rows] == OK) if is_read else micro.kind != READ
-    steps = (rows[kept], micro.key[kept], micro.value[kept])
-    return Accesses(*map(np.concatenate, zip(accesses, steps, strict=True)))
+    return accesses.join(Accesses(rows[kept], micro.key[kept], micro.value[kept]))
 
 
 def _mark_stepless(history: History) -> npt.NDArray[np.bool_]:

@@ -132,8 +132,8 @@ def _reduce_sets(history: History) -> ReducedHistory:
                     (index, READ, names[key, member], 1 if member in present else NIL)
                     for member in sorted(universe[key] - initial)
                 ]
-                if lost := initial - present:
-                    lacking.append((row, key, min(lost)))
+                if absent := initial - present:
+                    lacking.append((row, key, min(absent)))
         offsets.append(len(micro_operations))
         if len(micro_operations) > _MAX_MICRO_OPERATIONS:
             raise DscheckError(

@@ -36,13 +36,7 @@ _PREFIX_SECONDS: Final = 0.1
 _PUTS: Final = list_names(lambda one: one.overwrites, synonyms=False) | {
     put for put, _ in PUTS_AND_TAKES.values()
 }
-_UNIQUE_VALUE_TYPES: Final = (
-    *explanations.REGISTERS,
-    "queue",
-    "unordered-queue",
-    "stack",
-    "priority-queue",
-)
+_UNIQUE_VALUE_TYPES: Final = (*explanations.REGISTERS, "queue", "unordered-queue", "stack", "priority-queue")
 """The data types in which an observed value identifies the operation that wrote it."""
 
 

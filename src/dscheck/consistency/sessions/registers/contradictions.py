@@ -11,6 +11,7 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.common.formatting import plural
+from dscheck.consistency.groups import number_groups
 from dscheck.consistency.level_result import Anomaly, Finding
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.sessions.accesses import DIFFERS, IntArray, SessionAccesses
@@ -48,15 +49,7 @@ def _is_evidence_conclusive(accesses: SessionAccesses) -> bool:
     columns = accesses.columns
     writes = columns["write"] != 0
     key, value = (columns[name][writes].astype(np.int64) for name in ("key", "value"))
-    return int(_number_pairs(key, value).max(initial=-1)) + 1 == len(key)
-
-
-def _number_pairs(key: IntArray, value: IntArray) -> IntArray:
-    """Number the distinct (key, value) pairs from 0."""
-    keys = np.unique(key, return_inverse=True)[1].astype(np.int64)
-    values = np.unique(value, return_inverse=True)[1].astype(np.int64)
-    combined = keys * (values.max(initial=0) + 1) + values
-    return np.unique(combined, return_inverse=True)[1].astype(np.int64)
+    return int(number_groups(key, value).max(initial=-1)) + 1 == len(key)
 
 
 def find_internal_inconsistency(engine_accesses: _engine.Accesses, explainer: AccessExplainer) -> str | None:
@@ -95,7 +88,11 @@ def _find_inconsistent_reads(accesses: SessionAccesses) -> IntArray:
 
 
 def _find_inconsistent_lengths(accesses: SessionAccesses, order: IntArray) -> IntArray:
-    """Find list reads whose length does not match their transaction's earlier reads and appends."""
+    """Find list reads whose length does not match their transaction's earlier reads and appends.
+
+    `order` groups the accesses by transaction and key. Without the transaction's own appends so far, all
+    lists that it read from a key must have the same length.
+    """
     columns, values = accesses.columns, accesses.history.values
     offsets = np.array(values.offsets, np.int64)
     lists = columns["list"][order].astype(np.int64)
@@ -133,10 +130,11 @@ def find_impossible_list(explainer: AccessExplainer) -> str | None:
     order = reads[np.lexsort((length, key[reads]))]
     longest = order[np.append(np.diff(key[order]) != 0, True)]
     count = np.diff(offsets)[lists[longest]]
+    # the elements of all these lists, one list after another
     positions = np.arange(count.sum()) - np.repeat(np.cumsum(count) - count, count)
     item = items[np.repeat(offsets[lists[longest]], count) + positions]
     writes = np.flatnonzero(columns["write"] != 0)
-    number = _number_pairs(
+    number = number_groups(
         np.concatenate([np.repeat(key[longest], count), key[writes]]),
         np.concatenate([item, columns["value"][writes].astype(np.int64)]),
     )

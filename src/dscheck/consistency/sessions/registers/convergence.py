@@ -21,7 +21,7 @@ from dscheck import _engine
 from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
 from dscheck.consistency.level_result import Anomaly, Finding
-from dscheck.consistency.sessions.accesses import PENDING, IntArray
+from dscheck.consistency.sessions.accesses import INITIAL_SOURCE, NOT_A_READ, PENDING, IntArray
 from dscheck.consistency.sessions.explanations import AccessExplainer
 
 ALGORITHM: Final = (
@@ -39,45 +39,44 @@ def check_level(
     if level.time is not None and history.invoke_time is None:
         return Finding(doubt="the history has no timestamps")
     columns = explainer.accesses.columns
+    # The engine omits some accesses. `origin` lists the others, and the arrays below are parallel to it.
     origin, source = (np.frombuffer(part, np.int64) for part in engine_accesses.sources())
     key = columns["key"][origin].astype(np.int64)
     pending = columns["flags"][origin].astype(np.int64) & PENDING != 0
-    time_columns = ("started", "ended") if level.time is not None else ("begin", "end")
-    begin = columns[time_columns[0]][origin].astype(np.int64)
-    end = columns[time_columns[1]][origin].astype(np.int64)
-    quiescent_at = _compute_quiescence_times(
-        key, pending, columns["row"][origin].astype(np.int64), (origin, source), end
-    )
-    late_reads = np.flatnonzero(
-        (source != -2) & (begin > quiescent_at + (level.time or 0)) & (quiescent_at >= 0)
-    )
+    begin_column, end_column = ("begin", "end") if level.time is None else ("started", "ended")
+    begin = columns[begin_column][origin].astype(np.int64)
+    end = columns[end_column][origin].astype(np.int64)
+    row = columns["row"][origin].astype(np.int64)
+    quiescent_at = _compute_quiescence_times(key, pending, row, origin, source, end)
+    is_late = (quiescent_at >= 0) & (begin > quiescent_at + (level.time or 0))
+    late_reads = np.flatnonzero(is_late & (source != NOT_A_READ))
     if history.final is not None and level.time is None:
-        late_reads = late_reads[history.final[columns["row"][origin[late_reads]]]]
+        late_reads = late_reads[history.final[row[late_reads]]]
     if not len(late_reads):
         after = f"more than {format_span(level.time)} after" if level.time else "after"
         return Finding(doubt=f"no key was read {after} its last write")
     late_reads = late_reads[np.lexsort((begin[late_reads], key[late_reads]))]
-    is_last_of_key = np.append(np.diff(key[late_reads]) != 0, True)
-    final = late_reads[is_last_of_key][np.searchsorted(key[late_reads][is_last_of_key], key[late_reads])]
+    # Each late read is compared with the final one of its key.
+    final = late_reads[np.searchsorted(key[late_reads], key[late_reads], side="right") - 1]
     disagrees = source[late_reads] != source[final]
-    if level.time is None and history.final is None:
-        order = np.lexsort((begin[late_reads], columns["session"][origin[late_reads]], key[late_reads]))
-        sessions = columns["session"][origin[late_reads]][order].astype(np.int64)
-        last = np.append((np.diff(sessions) != 0) | (np.diff(key[late_reads][order]) != 0), True)
-        disagrees &= np.isin(np.arange(len(late_reads)), order[last])
-    keys = len(np.unique(key[late_reads]))
-    measures = {"keys_read_in_the_end": keys}
+    if level.time is None and history.final is None:  # without a deadline, earlier reads may still differ
+        session = columns["session"][origin[late_reads]].astype(np.int64)
+        disagrees &= _mark_last_reads(key[late_reads], session, begin[late_reads])
+    measures = {"keys_read_in_the_end": len(np.unique(key[late_reads]))}
     if disagrees.any():
-        index = int(np.flatnonzero(disagrees)[0])
-        return _report_divergence(
-            explainer, level, int(origin[late_reads[index]]), int(origin[final[index]]), measures
-        )
+        index = disagrees.argmax()
+        read, final_read = int(origin[late_reads[index]]), int(origin[final[index]])
+        sentence = f"after the last write, {explainer.describe(read)}, but {explainer.describe(final_read)}"
+        everyday = "replicas did not converge"
+        return _report_not_converged(level, explainer, [read, final_read], sentence, everyday, measures)
+    keys_read_initial = key[final[source[final] == INITIAL_SOURCE]]
     superseded = _find_superseded_version(
-        engine_accesses, explainer, np.unique(source[final]), key[final[source[final] == -1]]
+        engine_accesses, explainer, np.unique(source[final]), keys_read_initial
     )
     if superseded is not None:
         old, new = superseded
-        read = int(origin[final[(source[final] == old) & (key[final] == columns["key"][new])][0]])
+        reads_of_old = final[(source[final] == old) & (key[final] == columns["key"][new])]
+        read = int(origin[reads_of_old[0]])
         sentence = f"after the last write, {explainer.describe(read)}, although {explainer.describe(new)}"
         return _report_not_converged(level, explainer, [read, new], sentence, "a write was lost", measures)
     contradictory = dict(engine_accesses.counts())["contradictory"] > 0
@@ -85,19 +84,27 @@ def check_level(
     return Finding(doubt=doubt, measures=measures)
 
 
+def _mark_last_reads(key: IntArray, session: IntArray, begin: IntArray) -> npt.NDArray[np.bool_]:
+    """Mark each session's last read of each key."""
+    order = np.lexsort((begin, session, key))
+    is_last = np.empty(len(order), np.bool_)
+    is_last[order] = np.append((np.diff(session[order]) != 0) | (np.diff(key[order]) != 0), True)
+    return is_last
+
+
 def _compute_quiescence_times(
     key: IntArray,
     pending: npt.NDArray[np.bool_],
     row: IntArray,
-    sources: tuple[IntArray, IntArray],
+    origin: IntArray,
+    source: IntArray,
     end: IntArray,
 ) -> IntArray:
     """Return, for each access, when the last write of its key had certainly taken effect; -1 if none.
 
     An indeterminate write, and its whole transaction, took effect by the end of the first read that saw it.
     """
-    origin, source = sources
-    write = source == -2
+    write = source == NOT_A_READ
     effect = np.where(write, end, 0)
     index_of = np.full(int(origin.max(initial=0)) + 1, -1, np.int64)
     index_of[origin] = np.arange(len(origin))
@@ -119,25 +126,16 @@ def _find_superseded_version(
     sources: IntArray,
     keys_read_initial: IntArray,
 ) -> tuple[int, int] | None:
-    """Find a finally read version (-1 for the initial one) and a write that certainly follows it.
+    """Find a finally read version and a write that certainly follows it.
 
     Indeterminate writes count only if they were read.
     """
     origin, source = (np.frombuffer(part, np.int64) for part in engine_accesses.sources())
-    writes = origin[source == -2]
+    writes = origin[source == NOT_A_READ]
     lost = writes[np.isin(explainer.accesses.columns["key"][writes], keys_read_initial)]
     if len(lost):
-        return -1, int(lost[0])
+        return INITIAL_SOURCE, int(lost[0])
     return next(iter(engine_accesses.find_later_writes(sources[sources >= 0].tolist())), None)
-
-
-def _report_divergence(
-    explainer: AccessExplainer, level: BoundedLevel, read: int, final: int, measures: dict[str, int]
-) -> Finding:
-    sentence = f"after the last write, {explainer.describe(read)}, but {explainer.describe(final)}"
-    return _report_not_converged(
-        level, explainer, [read, final], sentence, "replicas did not converge", measures
-    )
 
 
 def _report_not_converged(

@@ -29,7 +29,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.level_result import Anomaly, Edge, Finding
-from dscheck.consistency.sessions.accesses import NO_ACCESS
+from dscheck.consistency.sessions.accesses import NO_ACCESS, NOT_A_READ
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
 
@@ -46,8 +46,6 @@ ALGORITHM: Final = (
 )
 _ANOMALY_NAME: Final = "no common order"
 _COMMON_NAME: Final = "each level can be satisfied separately, but no single execution satisfies them all"
-_IS_WRITE: Final = -2
-"""The source that the engine reports for an access that is a write."""
 
 
 def expand_preset(preset: BoundedLevel) -> tuple[BoundedLevel, ...]:
@@ -136,7 +134,7 @@ def _explain_step(
                 return [read], explainer.build_edge(earlier, later, "session", reason)
         for read in list_reads_of(later):
             prior = _find_previous_access(explainer, sources, read)
-            version = prior if sources.get(prior) == _IS_WRITE else sources.get(prior, -1)
+            version = prior if sources.get(prior) == NOT_A_READ else sources.get(prior, -1)
             if version >= 0 and row[version] == row[earlier]:
                 reason = f"{explainer.describe(prior)} and then {explainer.format_action(read)}"
                 return [prior, read], explainer.build_edge(earlier, later, "session", reason)
