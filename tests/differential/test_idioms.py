@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from dscheck import Counter, Model, ModelError, action, counter, each, explore, var
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.checker.rules.occurrence import Occurrence
+from dscheck.checker.rules.instances import Occurrence
 from dscheck.checker.rules.system import System
 
 Digit = NewType("Digit", int)

@@ -10,7 +10,7 @@ import pytest
 from dscheck import Model, action, var
 from dscheck._engine import Rules
 from dscheck.checker.notation.run import Collection, Place
-from dscheck.checker.rules.slots import Slots
+from dscheck.checker.rules.slot_table import Slots
 
 
 class Entry(NamedTuple):

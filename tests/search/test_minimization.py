@@ -6,7 +6,7 @@ import pytest
 
 from dscheck import Message, Model, Node, action, always, explore, param, receive, replay, require, var
 from dscheck.checker.rules.system import System
-from dscheck.checker.search.minimization import find_actors
+from dscheck.checker.search.counterexample import find_actors
 from dscheck.checker.traces.trace import Trace
 from dscheck.models.consensus.raft import Raft, VotesTwice
 

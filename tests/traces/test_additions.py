@@ -7,8 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.additions import format_addition
-from dscheck.checker.traces.trace import Change
+from dscheck.checker.traces.trace import Change, format_addition
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,8 @@ from dscheck import Model, ModelError
 from dscheck._engine import Search
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.faults import can_happen
-from dscheck.checker.rules.fifo import Queue
 from dscheck.checker.rules.instances import Instance
+from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.from_engine import format_variables
 

@@ -25,10 +25,9 @@ from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.sources.files import STANDARD_INPUT, as_regular_files
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.sources.size_limits import size_limits
-from dscheck.trace_validation.derived_sets import memoize_derived_sets
 from dscheck.trace_validation.events import bind_mapping, find_mapping
 from dscheck.trace_validation.follower import follow_logs
-from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS
+from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS, memoize_derived_sets
 from dscheck.trace_validation.line_records import reads_field
 from dscheck.trace_validation.logs import FORMATS, Log, Source, explain_deep_records
 from dscheck.trace_validation.matching import abridge, quote

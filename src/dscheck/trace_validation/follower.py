@@ -17,11 +17,10 @@ from dscheck.common.limits import Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.accounting import describe_hidden
-from dscheck.trace_validation.attempt import Attempt
+from dscheck.trace_validation.attempt import Attempt, find_unlogged_cause, search_fully
 from dscheck.trace_validation.events import Restart, locate_error
 from dscheck.trace_validation.logs import Source
 from dscheck.trace_validation.matching import quote
-from dscheck.trace_validation.passes import find_unlogged_cause, search_fully
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.report import Report, describe_interruption
 from dscheck.trace_validation.request import Request

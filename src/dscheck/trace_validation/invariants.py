@@ -7,17 +7,21 @@ evaluated only after such a change. Step properties are evaluated for every step
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.notation.run import running
+from dscheck.checker.notation.run import current_run, running
 from dscheck.checker.rules.instances import monitor_instances, predicate_instances
 from dscheck.checker.traces.evidence import format_arguments
 from dscheck.checker.traces.explain import explain
 from dscheck.checker.traces.finding import Finding
 from dscheck.trace_validation.execution import Context, Inspection
 from dscheck.trace_validation.network import Envelope
+from dscheck.trace_validation.state import is_variable
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
@@ -78,3 +82,68 @@ class Invariants:
         with running(Inspection(self._context, after, instance.name, earlier)):
             reasons = explain(instance.source, self._context.model, *instance.args)
         return Finding(instance.kind, instance.name, format_arguments(instance), reasons)
+
+
+if TYPE_CHECKING:
+    from dscheck.trace_validation.state import Cells
+
+
+class _MemoizedProperty(property):
+    """Replaces a property in its class. It behaves the same in every other run than that of an invariant."""
+
+    def __init__(self, cls: type, name: str) -> None:
+        self._cls, self._name, self._original = cls, name, vars(cls)[name]
+        super().__init__(self._original.fget, self._original.fset, self._original.fdel)
+        self._results: dict[int, tuple[Cells, Any]] = {}
+        """By the id of the owner: the values that the last call read, and its result."""
+
+    def __get__(self, owner: Any, cls: type | None = None) -> Any:
+        run = current_run()
+        # Only invariants of one state collect their reads, so `before` cannot be involved.
+        if owner is None or type(run) is not Inspection or run.reads is None or run.has_copies:
+            return self._original.__get__(owner, cls)
+        inputs, result = self._results.get(id(owner), ({}, None))
+        if not inputs or any(run.get(cell) is not value for cell, value in inputs.items()):
+            return self._compute(run, owner)
+        run.reads.update(inputs)
+        return result.copy()
+
+    def _compute(self, run: Inspection, owner: Any) -> Any:
+        outer, reads = run.reads, set[Any]()
+        assert outer is not None
+        run.reads = reads
+        try:
+            result = self._original.fget(owner)
+        finally:
+            run.reads = outer
+            outer |= reads
+        if type(result) not in (set, frozenset):
+            self.uninstall()
+        elif all(map(is_variable, reads)):
+            self._results[id(owner)] = {cell: run.get(cell) for cell in reads}, result.copy()
+        return result
+
+    def install(self) -> None:
+        type.__setattr__(self._cls, self._name, self)
+
+    def uninstall(self) -> None:
+        type.__setattr__(self._cls, self._name, self._original)
+
+
+@contextmanager
+def memoize_derived_sets(model: Model) -> Iterator[None]:
+    """Memoize the properties of the model's and its nodes' classes within the block."""
+    classes = {cls for owner in (model, *model.layout.nodes) for cls in type(owner).__mro__}
+    replacements = [
+        _MemoizedProperty(cls, name)
+        for cls in classes - {*Model.__mro__, *Node.__mro__}
+        for name, member in vars(cls).items()
+        if type(member) is property
+    ]
+    try:
+        for replacement in replacements:
+            replacement.install()
+        yield
+    finally:
+        for replacement in replacements:
+            replacement.uninstall()

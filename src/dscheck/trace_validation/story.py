@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import fields, replace
 from enum import Enum
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -20,7 +20,7 @@ from dscheck.checker.notation.properties import always
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import var
 from dscheck.checker.rules import faults
-from dscheck.checker.rules.instances import STEPS, Instance
+from dscheck.checker.rules.instances import STEPS, Instance, fixed_steps
 from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
@@ -30,15 +30,15 @@ from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, LimitReached, enforce_limits
 from dscheck.common.resources import default_memory, default_workers
+from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.follower import follow_logs
-from dscheck.trace_validation.labels import find_mistake
 from dscheck.trace_validation.matching import abridge, quote
 from dscheck.trace_validation.readings import LogError, Reading
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation
 from dscheck.trace_validation.saved_trace import list_trace_records
-from dscheck.trace_validation.steps import fits_label, get_step_name
+from dscheck.trace_validation.steps import describe_unknown_step, fits_label, get_step_name, list_step_names
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.tracked_run import TrackedRun
@@ -285,3 +285,39 @@ def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Bu
     if step.chosen:
         cause = f"cannot choose {abridge(step.chosen)}, or {cause}"
     return [f"{prefix}{abridge(step.label)} {cause}"]
+
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+_STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+\"""")
+_BARE_NAME: Final = re.compile(r"(?<![\w.])[^\W\d]\w*+(?!\s*+[=(.])")
+"""A name that is no field, class or member of an enum."""
+_MESSAGE: Final = re.compile(r"\w++(?:\s*+\(\w++\))?\s++(\w++)\((.*)")
+_FIELD: Final = re.compile(r"(?<!\w)(\w++)\s*+=")
+_CONSTANTS: Final = ("True", "False", "None", "inf", "nan")
+
+
+def find_mistake(model: Model, label: str, chosen: str) -> str:
+    """Return why no step of the model can ever have this label and these choices; empty if one may."""
+    name = get_step_name(label)
+    if name not in list_step_names(model):
+        return describe_unknown_step(model, name)
+    known = [*(node.name for node in model.layout.nodes), *_CONSTANTS]
+    unquoted = _STRING.sub("0", label)
+    for word in _BARE_NAME.findall(f"{unquoted[len(name) :]}, {_STRING.sub('0', chosen)}"):
+        if word not in known:
+            return f"{abridge(word)} is not a node, and a string needs quotes. {suggest(word, known)}"
+    labels = [step.label() for step in fixed_steps(model) if step.name == name]
+    if labels and not any(fits_label(one, label) for one in labels):
+        return f"{model} has no step {abridge(label)}. {suggest(label, labels[:20])}"
+    if labels or not (message := _MESSAGE.match(unquoted)):
+        return ""
+    classes = {cls.__name__: cls for cls in model._behaviour.list_received()}
+    if message[1] not in classes:
+        return f"{model} has no message {abridge(message[1])}. {suggest(message[1], classes)}"
+    names = [field.name for field in fields(classes[message[1]]) if field.name not in ("src", "dst")]
+    written = iter(_FIELD.findall(message[2]))
+    if not all(field in written for field in names):
+        return f"write all fields of {message[1]} in order ({', '.join(names)}), or leave out the message"
+    return ""

@@ -12,7 +12,7 @@ from dscheck.checker.rules.filters.loops import Loops
 from dscheck.checker.rules.monitors.properties import MonitoredProperty
 from dscheck.checker.rules.networks import create_network
 from dscheck.checker.rules.slot import State
-from dscheck.checker.rules.slots import Slots
+from dscheck.checker.rules.slot_table import Slots
 from dscheck.checker.rules.tracked_run import TrackedRun, observe_state
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import SYMMETRY_CHECK
 from dscheck.checker.rules.slot import Observation
-from dscheck.checker.rules.slots import Slots
+from dscheck.checker.rules.slot_table import Slots
 from dscheck.checker.rules.tracked_run import Diverged
 from dscheck.common.errors import HiddenState
 from dscheck.common.limits import Budget, Limits

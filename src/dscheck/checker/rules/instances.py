@@ -20,10 +20,10 @@ from dscheck.checker.notation.properties import (
     TEMPORAL,
     evaluate_property,
 )
-from dscheck.checker.notation.run import Disabled
+from dscheck.checker.notation.run import Disabled, Place
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules import faults
-from dscheck.checker.rules.network import Channel, Delivery
+from dscheck.checker.rules.networks import Channel, Delivery
 from dscheck.checker.rules.step_run import StepObservations
 from dscheck.checker.rules.tracked_run import TrackedRun
 from dscheck.common.errors import ModelError
@@ -309,3 +309,36 @@ def _assign(run: TrackedRun, model: Model, declared: Declared, spec: Model, args
             f"{declared}: require(...) is only for actions; a refinement mapping must be defined in every "
             "state"
         ) from None
+
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.operations import Event
+
+
+@dataclass(frozen=True)
+class Occurrence:
+    """One step of a trace, or one evaluation of a predicate."""
+
+    instance: Instance
+    enabled: bool
+    """False if a guard failed; the step then has no effect."""
+    chosen: tuple[Any, ...]
+    """The results of `choose`, in order."""
+    sent: tuple[Message, ...]
+    recorded: tuple[Event, ...]
+    """The invocations and completions of client operations."""
+    removed: tuple[Message, ...]
+    """The messages that left the network, by delivery or loss."""
+    delivered: Message | None
+    """The message that was delivered, duplicated or lost."""
+    writes: tuple[tuple[Place, Any, Any], ...]
+    """Variables whose value changed: place, before, after."""
+    result: Any
+    """The method's return value."""
+    exception: BaseException | None
+
+    @property
+    def label(self) -> str:
+        """The label for traces, including the delivered message."""
+        return self.instance.label(self.delivered)

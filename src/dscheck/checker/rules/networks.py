@@ -10,17 +10,152 @@ A place is created by the first message that needs it.
 
 from __future__ import annotations
 
-from abc import abstractmethod
-from collections.abc import Hashable, Iterator
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.introspection import ComparedByIdentity
+from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.network_kinds import NETWORK_KINDS
 from dscheck.checker.notation.run import Collection, Place
-from dscheck.checker.notation.values import key
-from dscheck.checker.rules.fifo import FifoNetwork
-from dscheck.checker.rules.network import Delivery, Network
+from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.slot import Observation, State
-from dscheck.checker.rules.slots import Slots
+from dscheck.checker.rules.slot_table import Slots
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.in_flight import MessageFilter
+    from dscheck.checker.notation.marks import Declared
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.nodes import Node
+    from dscheck.checker.rules.tracked_run import TrackedRun
+
+
+@dataclass(frozen=True)
+class Channel:
+    """A directed pair of nodes, for labels."""
+
+    src: Node | None
+    dst: Node
+
+    def __repr__(self) -> str:
+        return format_route(self.src, self.dst)
+
+
+@dataclass(frozen=True)
+class Delivery:
+    """The message that a step consumes: a fixed one, or the head of a channel if it is for one handler."""
+
+    identity: Hashable
+    """Unique within its network."""
+    handler: Declared
+    dst: Node
+    subject: Message | Channel
+    """For labels: the message, or the channel if the message depends on the state."""
+    peek: Callable[[TrackedRun], Message | None]
+    """Observes and returns the message to deliver, if there is one."""
+    presence: Observation
+    """The first observation of `peek`; its result 0 means that there is no message."""
+
+
+class Network(ABC):
+    """The messages in flight, as places of one model."""
+
+    def __init__(self, model: Model, slots: Slots) -> None:
+        self._model, self._slots = model, slots
+        self.removes_delivered = NETWORK_KINDS[model.network].removes_delivered
+        self._places: dict[Hashable, Place] = {}
+        self._sorted: list[Place] = []
+        self._collections: dict[Any, Collection] = {}
+        self._selections: dict[MessageFilter, Collection] = {}
+        """The collections for the filters with field values that have been used so far."""
+
+    @abstractmethod
+    def place(self, message: Message) -> Place:
+        """Return the place that holds a message while it is in flight."""
+
+    @abstractmethod
+    def place_for_key(self, place_key: Any) -> Place:
+        """Return the place whose key is this message, or this (source, destination) pair."""
+
+    def has(self, place: Place) -> bool:
+        """Return whether `place` belongs to the network."""
+        return self._places.get(key(place.key)) is place
+
+    @abstractmethod
+    def put(self, run: TrackedRun, message: Message) -> None: ...
+
+    @abstractmethod
+    def take(self, run: TrackedRun, message: Message) -> None:
+        """Remove `message`, which a delivery has peeked at."""
+
+    @abstractmethod
+    def contains(self, run: TrackedRun, message: Message) -> bool: ...
+
+    def copies(self, run: TrackedRun, message: Message) -> int:
+        """Return the number of copies of a message that is in flight."""
+        return 1
+
+    @abstractmethod
+    def count(self, run: TrackedRun, message_filter: MessageFilter) -> int:
+        """Return the number of distinct matching messages."""
+
+    @abstractmethod
+    def select(self, run: TrackedRun, message_filter: MessageFilter) -> list[Message]:
+        """Return the distinct matching messages, in no particular order."""
+
+    def find_collection(self, message_filter: MessageFilter) -> Collection | None:
+        """Return the collection with one place for each matching message; None if there is none."""
+        return None
+
+    @abstractmethod
+    def delivery(self, message: Message) -> Delivery:
+        """Return the delivery that will consume `message`."""
+
+    @abstractmethod
+    def messages(self, state: State) -> Iterator[Message]:
+        """Yield every message in flight in `state`, with its copies, in canonical order."""
+
+    def places(self) -> list[Place]:
+        """Return every place that has been created so far."""
+        return list(self._places.values())
+
+    def _place(self, identity: Hashable, name: str, zero: Hashable, place_key: Hashable, group: Any) -> Place:
+        """Return or create a place. It is a member of the collection `group` while it is not `zero`."""
+        if identity not in self._places:
+            self._places[identity] = place = Place(self._model, name, place_key)
+            self._slots.declare(place, zero, self._collection(group))
+            for message_filter, collection in self._selections.items():
+                if message_filter.matches(place_key):
+                    self._slots.join(place, collection)
+        return self._places[identity]
+
+    def _collection(self, group: Any) -> Collection:
+        if group not in self._collections:
+            self._collections[group] = Collection(self._model, "in flight", None)
+        return self._collections[group]
+
+    def _collection_for(self, message_filter: MessageFilter) -> Collection:
+        """Return the collection of the matching messages; places created later join it too."""
+        if not message_filter.fields:
+            return self._collection(message_filter.message_class)
+        if message_filter not in self._selections:
+            self._selections[message_filter] = collection = Collection(self._model, "in flight", None)
+            for place in self._places.values():
+                if message_filter.matches(place.key):
+                    self._slots.join(place, collection)
+        return self._selections[message_filter]
+
+    def is_selection(self, collection: Collection) -> bool:
+        """Return whether the collection selects messages by their fields."""
+        return any(selection is collection for selection in self._selections.values())
+
+    def _sorted_places(self) -> list[Place]:
+        if len(self._sorted) < len(self._places):  # places are only ever added
+            self._sorted = sorted(self._places.values(), key=lambda place: order(place.key))
+        return self._sorted
+
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.in_flight import MessageFilter
@@ -110,3 +245,142 @@ def create_network(model: Model, slots: Slots) -> Network:
     if kind.is_ordered:
         return FifoNetwork(model, slots)
     return BagNetwork(model, slots) if kind.counts_copies else SetNetwork(model, slots)
+
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.in_flight import MessageFilter
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.tracked_run import TrackedRun
+
+
+class Queue(ComparedByIdentity):
+    """An immutable, hash-consed message queue: there is one object for each content.
+
+    A queue is a shorter queue plus a last message, so all queues form a trie. Nothing is copied, and queues
+    are compared by identity.
+    """
+
+    def __init__(self, prefix: Queue | None = None, last: Message | None = None) -> None:
+        self._prefix: Queue = self if prefix is None else prefix
+        self._last: Any = last
+        self._length: int = 0 if prefix is None else prefix._length + 1
+        self._extensions: dict[Hashable, Queue] = {}
+        self._tail: Queue | None = self._prefix if self._length < 2 else None
+        self.head: Message | None = prefix.head if prefix else last
+        """The message that is delivered next, if there is one."""
+
+    def __len__(self) -> int:
+        return self._length
+
+    def __iter__(self) -> Iterator[Message]:
+        backwards: list[Message] = [queue._last for queue in self._prefixes()]
+        return reversed(backwards)
+
+    def _prefixes(self) -> Iterator[Queue]:
+        """Yield this queue and its non-empty prefixes, longest first."""
+        queue = self
+        while queue:
+            yield queue
+            queue = queue._prefix
+
+    def push(self, message: Message) -> Queue:
+        """Return the queue with `message` appended."""
+        identity = key(message)
+        longer = self._extensions.get(identity)
+        if longer is None:
+            longer = self._extensions[identity] = Queue(self, message)
+        return longer
+
+    def map(self, function: Callable[[Message], Message]) -> Queue:
+        """Return the queue with `function` applied to every message."""
+        result = self
+        while result:
+            result = result._prefix
+        for message in self:
+            result = result.push(function(message))
+        return result
+
+    def pop(self) -> Queue:
+        """Return the queue without its head; the empty queue is returned unchanged."""
+        uncached, queue = [], self
+        while queue._tail is None:  # iterative, because queues may be long
+            uncached.append(queue)
+            queue = queue._prefix
+        tail = queue._tail
+        for queue in reversed(uncached):
+            tail = queue._tail = tail.push(queue._last)
+        return tail
+
+
+class FifoNetwork(Network):
+    """Each channel delivers its messages in the order of sending."""
+
+    def __init__(self, model: Model, slots: Slots) -> None:
+        super().__init__(model, slots)
+        self._empty = Queue()
+
+    def place(self, message: Message) -> Place:
+        """Return the place of the message's channel."""
+        return self.place_for_key((message.src, message.dst))
+
+    def place_for_key(self, place_key: Any) -> Place:
+        return self._place(key(place_key), "channel", self._empty, place_key, "channels")
+
+    def put(self, run: TrackedRun, message: Message) -> None:
+        run.operate(self.place(message), ("push", key(message)), lambda queue: queue.push(message))
+
+    def take(self, run: TrackedRun, message: Message) -> None:
+        run.operate(self.place(message), "pop", Queue.pop)
+
+    def contains(self, run: TrackedRun, message: Message) -> bool:
+        """Observe only whether the queue contains the message."""
+        identity = key(message)
+        is_present = run.view(
+            self.place(message), ("holds", identity), lambda queue: identity in map(key, queue)
+        )
+        return bool(is_present)
+
+    def count(self, run: TrackedRun, message_filter: MessageFilter) -> int:
+        return sum(
+            run.view(
+                channel,
+                ("count", message_filter),
+                lambda queue: len(_distinct_matches(queue, message_filter)),
+            )
+            for channel in run.member_places(self._collection("channels"))
+        )
+
+    def select(self, run: TrackedRun, message_filter: MessageFilter) -> list[Message]:
+        return [
+            message
+            for channel in run.member_places(self._collection("channels"))
+            for message in run.view(
+                channel, ("list", message_filter), lambda queue: _distinct_matches(queue, message_filter)
+            )
+        ]
+
+    def delivery(self, message: Message) -> Delivery:
+        """Return the delivery of the channel's head. Each channel has one for each handler."""
+        handler, channel = self._model.handler(message), self.place(message)
+        name = ("head for", handler.name)
+
+        def head_for(queue: Queue) -> Message | None:
+            head = queue.head
+            return head if head is not None and self._model.handler(head).name == handler.name else None
+
+        def peek(run: TrackedRun) -> Message | None:
+            return run.view(channel, name, head_for)  # type: ignore[no-any-return]
+
+        channel_label = Channel(message.src, message.dst)
+        presence = self._slots[channel].view(name, head_for).observation
+        return Delivery((channel, handler.name), handler, message.dst, channel_label, peek, presence)
+
+    def messages(self, state: State) -> Iterator[Message]:
+        """Yield the messages channel by channel, oldest first."""
+        for place in self._sorted_places():
+            yield from self._slots.value(place, state)
+
+
+def _distinct_matches(queue: Queue, message_filter: MessageFilter) -> tuple[Message, ...]:
+    return tuple({key(m): m for m in queue if message_filter.matches(m)}.values())

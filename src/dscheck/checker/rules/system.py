@@ -28,6 +28,7 @@ from dscheck.checker.rules.instances import (
     STEPS,
     SYMMETRY_CHECK,
     Instance,
+    Occurrence,
     delivery_steps,
     fair_batches,
     fixed_steps,
@@ -36,7 +37,6 @@ from dscheck.checker.rules.instances import (
     predicate_instances,
 )
 from dscheck.checker.rules.monitors.properties import monitored_properties
-from dscheck.checker.rules.occurrence import Occurrence
 from dscheck.checker.rules.permutations import PermutationTables
 from dscheck.checker.rules.profiler import Profiler
 from dscheck.checker.rules.read_only_runs import ReadOnlyRun, RefinementRun

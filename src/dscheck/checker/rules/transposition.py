@@ -15,7 +15,7 @@ from dscheck.checker.notation.introspection import Ranked, inspect_type
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
-from dscheck.checker.rules.fifo import Queue
+from dscheck.checker.rules.networks import Queue
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:

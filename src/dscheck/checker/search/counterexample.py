@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from functools import partial
+from itertools import accumulate, combinations, pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from dscheck.checker.search.minimization import minimize_path
+from dscheck._engine import Search
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.properties import LEMMAS, MONITORED
+from dscheck.checker.rules.system import System
+from dscheck.checker.rules.tracked_run import observe_state
 from dscheck.checker.traces.evidence import build_finding
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.operations import explain_operations
+from dscheck.checker.traces.ordering import group_by_node
 from dscheck.common.limits import enforce_limits
 
 if TYPE_CHECKING:
@@ -65,3 +72,153 @@ def build_counterexample(
         explain_operations(build_finding(system, report.trace, report.finding), trace),
         trace_unminimized=True,
     )
+
+
+if TYPE_CHECKING:
+    from dscheck._engine import Report
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.search.symbolic.report import SymbolicReport
+    from dscheck.checker.traces.slicing import EngineFinding
+
+Candidate = tuple[System, "list[EngineStep]", "EngineFinding"]
+"""A system, one of its paths from an initial state, and the violation at its end."""
+
+_MAX_MESSAGE_SEARCH_STATES: Final = 2_000
+_MAX_NODE_SEARCH_STATES: Final = 200_000
+"""The total for all searches with fewer nodes."""
+
+
+def minimize_path(system: System, report: Report | SymbolicReport) -> Candidate:
+    """Return the counterexample of a breadth-first search, or a simpler one of the same length."""
+    assert report.finding is not None
+    candidate: Candidate = (system, list(report.trace), report.finding)
+    if report.finding[0] in ("always", "every_step") and len(report.trace) > 1:
+        candidate = _minimize_nodes(candidate, min(report.states, _MAX_NODE_SEARCH_STATES))
+    if report.finding[0] == "always" and len(report.trace) > 1:
+        candidate = _minimize_messages(candidate)
+    system, path, engine_finding = candidate
+    if engine_finding[0] in ("always", "fault") and len(path) > 2:
+        path = group_by_node(system, path)
+    return system, path, engine_finding
+
+
+def _minimize_nodes(candidate: Candidate, states_left: int) -> Candidate:
+    system, path, _ = candidate
+    involved = {node for tree, _, _ in path[1:] for node in find_actors(system.instances[tree])}
+    nodes = [node for node in system.model.layout.nodes if isinstance(node, Node)]
+    for size in range(1, len(involved)):
+        for subset in combinations(nodes, size):
+            if states_left <= 0:
+                return candidate
+            restricted, report, _ = _search_restricted(
+                candidate, partial(_is_among, set(subset)), states_left
+            )
+            states_left -= report.states
+            if report.finding is not None:
+                return restricted, report.trace, report.finding
+    return candidate
+
+
+def _minimize_messages(candidate: Candidate) -> Candidate:
+    system, path, _ = candidate
+    involved = {node for tree, _, _ in path[1:] for node in find_actors(system.instances[tree])}
+    taken = {system.instances[tree].label() for tree, _, _ in path[1:]}
+
+    def is_allowed(instance: Instance) -> bool:
+        return find_actors(instance) <= involved and (
+            instance.delivery is not None or instance.label() in taken
+        )
+
+    restricted, report, search = _search_restricted(candidate, is_allowed, _MAX_MESSAGE_SEARCH_STATES)
+    if report.finding is None:
+        return candidate
+    cheapest = _find_cheapest_path(restricted, report, search, restricted.instances[report.finding[1]].name)
+    if cheapest is None or _count_sent(restricted, cheapest[0]) >= _count_sent(system, path):
+        return candidate
+    return restricted, *cheapest
+
+
+def _search_restricted(
+    candidate: Candidate, is_allowed: Callable[[Instance], bool], states: int
+) -> tuple[System, Report, Search]:
+    """Search for the same violation with only the allowed steps, up to the same depth and `states` states."""
+    system, path, (_, tree, _) = candidate
+    name, direct = system.instances[tree].name, system.direct.policy.mode
+    restricted = System(system.model, properties=[name], only=is_allowed, direct=direct)
+    search = Search(restricted.rules, restricted, restricted.initial, direct=restricted.direct)
+    report = search.breadth_first(depth=len(path) - 1, states=states)
+    if report.stop == "interrupted":
+        raise KeyboardInterrupt
+    return restricted, report, search
+
+
+def _find_cheapest_path(
+    system: System, report: Report, search: Search, name: str
+) -> tuple[list[EngineStep], EngineFinding] | None:
+    """Return the shortest path to a violation of property `name` that sends the fewest messages."""
+    ends = list(accumulate(report.stored))
+    begins = [0, *ends]
+    states = {index: search.state(index) for index in range(ends[-1])}
+    costs = dict.fromkeys(range(ends[0]), 0)
+    parents: dict[int, tuple[int, int, list[int]]] = {}
+    for index in range(begins[-2]):  # level by level: a state's cost is final before its successors need it
+        level = next(depth for depth, end in enumerate(ends) if index < end)
+        for tree, picks, target in search.successors(index):
+            cost = costs[index] + _count_new_messages(system, states[index], states[target])
+            if begins[level + 1] <= target and cost < costs.get(target, cost + 1):
+                costs[target], parents[target] = cost, (index, tree, picks)
+    last = [index for index in range(begins[-2], ends[-1]) if index in costs]
+    for index in sorted(last, key=lambda index: (costs[index], index)):
+        engine_finding = _find_violation(system, states[index], name)
+        if engine_finding is not None:
+            return list(_walk_back(states, parents, index))[::-1], engine_finding
+    return None
+
+
+def _find_violation(system: System, state: list[int], name: str) -> EngineFinding | None:
+    """Return the instance of property `name` that is false in a state, if any."""
+    for tree, instance in enumerate(list(system.instances)):
+        is_match = instance.name == name and instance.kind in ("always", *LEMMAS, *MONITORED)
+        if is_match and not system.run(tree, observe_state(state), ()).result:
+            return "always", tree, []
+    return None
+
+
+def _walk_back(
+    states: dict[int, list[int]], parents: dict[int, tuple[int, int, list[int]]], index: int
+) -> Iterator[EngineStep]:
+    while index in parents:
+        before, tree, picks = parents[index]
+        yield tree, picks, states[index]
+        index = before
+    yield -1, [], states[index]
+
+
+def _count_sent(system: System, path: list[EngineStep]) -> int:
+    states = [state for _, _, state in path]
+    return sum(_count_new_messages(system, *pair) for pair in pairwise(states))
+
+
+def _count_new_messages(system: System, before: list[int], after: list[int]) -> int:
+    """Return the number of network places that changed to a non-empty value."""
+    slots = system.encoding.slots
+    count = 0
+    for place in system.encoding.network.places():
+        if slots.has(place):
+            number = slots[place].number
+            old = before[number] if number < len(before) else 0
+            new = after[number] if number < len(after) else 0
+            count += new != old and new != 0
+    return count
+
+
+def _is_among(nodes: set[Node], instance: Instance) -> bool:
+    return find_actors(instance) <= nodes
+
+
+def find_actors(instance: Instance) -> set[Node]:
+    """Return the nodes that a step involves. A delivery involves only its destination."""
+    if instance.delivery is not None:
+        return {instance.delivery.dst}
+    return {arg for arg in instance.args if isinstance(arg, Node)}

@@ -27,8 +27,7 @@ from dscheck.checker.search.coverage import Goal, collect_goals, count_actions, 
 from dscheck.checker.search.formulas import check_formula_sizes
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.growth import find_growing
-from dscheck.checker.search.lint.mistakes import find_mistakes
-from dscheck.checker.search.lint.stored_copies import reject_reads_of_stored_copies
+from dscheck.checker.search.lint.mistakes import find_mistakes, reject_reads_of_stored_copies
 from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin

@@ -13,7 +13,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.rules.fifo import Queue
+from dscheck.checker.rules.networks import Queue
 
 if TYPE_CHECKING:
     from dscheck._engine import Search

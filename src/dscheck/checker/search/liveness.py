@@ -5,9 +5,10 @@ It runs after the search has found no safety violation.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
@@ -18,7 +19,6 @@ from dscheck.checker.search.formulas import (
     find_untested_formulas,
     find_vacuous_formulas,
 )
-from dscheck.checker.search.vacuity import BoundEvidence, find_untested
 from dscheck.checker.search.view import confirm_path
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.liveness import explain_liveness
@@ -124,3 +124,49 @@ def _summarize(system: System, report: LivenessReport, *, bounded: bool) -> Live
     evidence = {tree: BoundEvidence(*flags) for tree, flags in zip(fixed, report.evidence, strict=True)}
     untested = find_untested(system, evidence) | find_untested_formulas(system, of_formulas)
     return LivenessResult(report.stop, (), untested=untested)
+
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.system import System
+
+
+class BoundEvidence(NamedTuple):
+    """Facts about one instance of a property, over the states within the bound."""
+
+    has_goal: bool
+    """Its goal holds in some state."""
+    has_cause: bool
+    """The first condition of a @leads_to holds in some state; True for other properties."""
+    has_witness: bool
+    """Some fair run stays within the bound, and passes the first condition if there is one.
+
+    For @recoverable: every state has a path to the goal within the bound. A path that leaves the bound may
+    lead anywhere, so it neither shows nor refutes the property.
+    """
+
+
+def find_untested(system: System, evidence: Mapping[int, BoundEvidence]) -> dict[str, str]:
+    """Return the properties that the bound leaves undecided, each with the reason; `evidence` is by tree."""
+    by_name: dict[str, list[tuple[Instance, BoundEvidence]]] = defaultdict(list)
+    for tree, entry in evidence.items():
+        by_name[system.instances[tree].name].append((system.instances[tree], entry))
+    return {name: reason for name, instances in by_name.items() if (reason := _explain_untested(instances))}
+
+
+def _explain_untested(instances: list[tuple[Instance, BoundEvidence]]) -> str:
+    applicable = [(instance, evidence) for instance, evidence in instances if evidence.has_cause]
+    if not applicable:
+        return f"the first condition of {instances[0][0].name} holds in no state within the bound"
+    for instance, evidence in applicable:
+        name = instance.label() if instance.args else instance.name
+        if not evidence.has_goal:
+            return f"the goal of {name} holds in no state within the bound"
+        if evidence.has_witness:
+            continue
+        if instance.kind == "recoverable":
+            return f"from some states, no path within the bound reaches the goal of {name}"
+        if instance.kind == "leads_to":
+            return f"no fair run that meets the first condition of {name} stays within the bound"
+        return f"no fair run stays within the bound, so {name} could not fail"
+    return ""

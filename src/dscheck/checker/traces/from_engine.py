@@ -27,8 +27,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.notation.run import Collection, Place
-    from dscheck.checker.rules.instances import Instance
-    from dscheck.checker.rules.occurrence import Occurrence
+    from dscheck.checker.rules.instances import Instance, Occurrence
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
 

@@ -14,8 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
-from dscheck.checker.rules.direct.encoded_run import EncodedRun
-from dscheck.checker.rules.direct.encoded_state import Changes
+from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
 from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS
 from dscheck.common.errors import recording_raised

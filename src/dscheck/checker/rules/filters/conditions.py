@@ -15,8 +15,7 @@ from typing import Any, Final
 
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import key
-from dscheck.checker.rules.filters.operands import UNKNOWN, Operand, compile_operand
-from dscheck.checker.rules.filters.plain import is_plain, list_fields
+from dscheck.checker.rules.filters.operands import UNKNOWN, Operand, compile_operand, is_plain, list_fields
 
 Evaluate = Callable[[Any, Sequence[Any]], Any]
 """From an element and the operands to the value of an expression."""

@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.run import Collection, Loop, Place, current_run
 from dscheck.checker.rules.filters.conditions import Condition, Filter, identify
-from dscheck.checker.rules.filters.operands import UNKNOWN, Scope
-from dscheck.checker.rules.filters.plain import is_plain
+from dscheck.checker.rules.filters.operands import UNKNOWN, Scope, is_plain
 from dscheck.checker.rules.filters.source import find_condition, find_target_span, list_local_names
 
 if TYPE_CHECKING:

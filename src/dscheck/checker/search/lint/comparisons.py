@@ -18,7 +18,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.source import SourceFile, list_files, read_source
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import variables_of
-from dscheck.checker.rules.fifo import Queue
+from dscheck.checker.rules.networks import Queue
 from dscheck.checker.search.lint.finite_types import (
     find_annotation,
     find_item_type,

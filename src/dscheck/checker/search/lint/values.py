@@ -14,7 +14,7 @@ from dscheck._engine import Search
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable
-from dscheck.checker.rules.fifo import Queue
+from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.slot import Slot, State, number_at
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.finite_types import (
