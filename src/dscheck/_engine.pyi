@@ -13,7 +13,7 @@ from typing import Any, Protocol, Self, TypeAlias, final, type_check_only
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.checker.search.formulas import FormulaQuestion
+from dscheck.checker.search.temporal.formulas import FormulaQuestion
 from dscheck.histories.vocabulary import FunctionTable
 
 Buffer: TypeAlias = npt.NDArray[Any] | array[int] | bytes | memoryview

@@ -24,7 +24,7 @@ from dscheck import (
     var,
     volatile,
 )
-from dscheck.checker.search.symmetry import NotSymmetric
+from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.models import at_revision
 from dscheck.models.commit.three_phase_commit import Participant, ThreePhaseCommit
 from dscheck.models.consensus.raft import Raft, Server

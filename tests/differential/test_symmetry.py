@@ -16,7 +16,7 @@ from differential.test_catalogue import CATALOGUE
 from differential.test_random_models import RELAXED
 from dscheck import Model, Result, explore, recoverable, replay
 from dscheck.checker.notation.properties import COUNTED, MONITORED
-from dscheck.checker.search import symmetry
+from dscheck.checker.search.reduction import symmetry
 from sampling import scale_count
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.sources.records import ReadOptions, RecordReader
-from dscheck.trace_validation.logs import Log
+from dscheck.trace_validation.inputs.logs import Log
 
 ROWS = [{"who": "ann", "n": "1"}, {"who": "bob"}]
 

@@ -25,7 +25,7 @@ from dscheck import (
     volatile,
 )
 from dscheck.checker.rules.faults import MAX_PARTITIONED_NODES, PartitionSides
-from dscheck.checker.rules.footprint import DISABLED
+from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.system import System
 from rules.workbench import footprint, run_search, state_after, tree
 

@@ -23,7 +23,7 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.checker.search.symmetry import NotSymmetric
+from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.traces.pictures.arrows import Delivery, find_arrows
 from dscheck.checker.traces.pictures.sequence import draw
 

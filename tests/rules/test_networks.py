@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Message, Model, Node, action, always, explore, receive, require, var
-from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.networks import Queue
+from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.system import System
 from rules.workbench import State, footprint, observed, run_search, state_after, tree
 

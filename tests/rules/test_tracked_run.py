@@ -8,7 +8,7 @@ from enum import Enum
 import pytest
 
 from dscheck import Counter, Model, ModelError, Node, action, always, bound, choose, counter, require, var
-from dscheck.checker.rules.footprint import DISABLED
+from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.system import System
 from rules.workbench import footprint, observed, places, run_search, state_after, tree, written
 

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from dscheck import Model
 from dscheck._engine import Report, Search
-from dscheck.checker.rules.footprint import Footprint
+from dscheck.checker.rules.runs.footprint import Footprint
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.system import System
-from dscheck.checker.rules.tracked_run import observe_state
 
 State = Sequence[int]
 

@@ -268,7 +268,7 @@ def test_warns_if_time_runs_out_while_loading(tmp_path: Path) -> None:
 
 
 def test_options_that_conflict_with_saved_symmetry_are_refused(tmp_path: Path) -> None:
-    with patch("dscheck.checker.search.symmetry.AUTO_THRESHOLD_STATES", 100):
+    with patch("dscheck.checker.search.reduction.symmetry.AUTO_THRESHOLD_STATES", 100):
         assert explore("two_phase_commit", nodes=4, checkpoint=tmp_path).symmetry is not None
     with pytest.raises(
         CheckpointError, match="uses symmetry reduction, but it does not support a state limit"

@@ -41,7 +41,7 @@ from dscheck import (
 )
 from dscheck.checker.rules import slot
 from dscheck.checker.rules.direct import policy
-from dscheck.checker.search import symmetry
+from dscheck.checker.search.reduction import symmetry
 from dscheck.common.cluster import Cluster
 from notation.test_plain_state import list_similar_values
 from search.test_checkpoint import search_with_checkpoint, truncate_journal

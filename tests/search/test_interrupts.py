@@ -17,7 +17,7 @@ from click.testing import CliRunner
 from dscheck import Verdict, action, explore, prove, require
 from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.run import current_run
-from dscheck.checker.rules.tracked_run import TrackedRun
+from dscheck.checker.rules.runs.tracked_run import TrackedRun
 from dscheck.checker.search.request import Engine
 from dscheck.cli.commands import models
 from dscheck.cli.group import main

@@ -209,7 +209,7 @@ class Lopsided(Ballots):
 
 
 def test_asymmetric_filter_ends_the_reduction(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.checker.search.symmetry.AUTO_THRESHOLD_STATES", 1)
+    monkeypatch.setattr("dscheck.checker.search.reduction.symmetry.AUTO_THRESHOLD_STATES", 1)
     result = explore(Lopsided())
     assert result.symmetry is not None
     assert (result.verdict, result.states) == (Verdict.HOLDS, 27)

@@ -11,7 +11,7 @@ import pytest
 
 from command import dscheck
 from dscheck import Model, Node, Result, action, always, explore, param, require, var
-from dscheck.checker.search import profile
+from dscheck.checker.search.diagnostics import profile
 from dscheck.cli.output.progress import format_search_progress
 
 

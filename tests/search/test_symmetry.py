@@ -26,8 +26,8 @@ from dscheck import (
     sometimes,
     var,
 )
-from dscheck.checker.search import symmetry
-from dscheck.checker.search.symmetry import NotSymmetric, SymmetryReduction
+from dscheck.checker.search.reduction import symmetry
+from dscheck.checker.search.reduction.symmetry import NotSymmetric, SymmetryReduction
 from dscheck.models.commit.two_phase_commit import TwoPhaseCommit
 from dscheck.models.registers.abd_register import AbdRegister
 

@@ -11,8 +11,8 @@ import pytest
 from dscheck import Model, Node, Verdict, action, always, choose, follow, var
 from dscheck.checker.notation.sequences import Items, MethodCall
 from dscheck.checker.notation.values import key
-from dscheck.trace_validation import large_values
-from dscheck.trace_validation.large_values import CHUNK_SIZE, LongItems
+from dscheck.trace_validation.semantics import large_values
+from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, LongItems
 
 
 def draw_call(random, builtin_class, length):

@@ -22,7 +22,7 @@ from dscheck import (
 )
 from dscheck.cli.loading import load
 from dscheck.common.limits import LimitReached
-from dscheck.trace_validation.execution import Context
+from dscheck.trace_validation.semantics.execution import Context
 from trace_validation.locks import Dice, Lock, cycle
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED

@@ -22,9 +22,9 @@ from dscheck import DscheckError, Message, Model, Node
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.rules.footprint import DISABLED, Footprint
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.networks import Channel
+from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
 from dscheck.checker.rules.system import System
 from dscheck.testing import conforms
 

@@ -25,15 +25,19 @@ from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.sources.files import STANDARD_INPUT, as_regular_files
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.sources.size_limits import size_limits
-from dscheck.trace_validation.events import bind_mapping, find_mapping
-from dscheck.trace_validation.follower import follow_logs
-from dscheck.trace_validation.invariants import CHECKED_KINDS, SELECTABLE_KINDS, memoize_derived_sets
-from dscheck.trace_validation.line_records import reads_field
-from dscheck.trace_validation.logs import FORMATS, Log, Source, explain_deep_records
-from dscheck.trace_validation.matching import abridge, quote
+from dscheck.trace_validation.following.follower import follow_logs
+from dscheck.trace_validation.following.runs import follow_runs
+from dscheck.trace_validation.inputs.events import bind_mapping, find_mapping
+from dscheck.trace_validation.inputs.line_records import reads_field
+from dscheck.trace_validation.inputs.logs import FORMATS, Log, Source, explain_deep_records
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, Request
-from dscheck.trace_validation.runs import follow_runs
-from dscheck.trace_validation.steps import describe_unknown_step, list_step_names
+from dscheck.trace_validation.semantics.invariants import (
+    CHECKED_KINDS,
+    SELECTABLE_KINDS,
+    memoize_derived_sets,
+)
+from dscheck.trace_validation.semantics.matching import abridge, quote
+from dscheck.trace_validation.semantics.steps import describe_unknown_step, list_step_names
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.result import Validation

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from dscheck.histories.sources.records import ReadOptions
-from dscheck.trace_validation.logs import Source
+from dscheck.trace_validation.inputs.logs import Source
 
 DEFAULT_MAX_HIDDEN: Final = 3
 DEFAULT_MAX_STEPS: Final = 100_000

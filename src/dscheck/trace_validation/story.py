@@ -20,8 +20,8 @@ from dscheck.checker.notation.properties import always
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import var
 from dscheck.checker.rules import faults
+from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.instances import STEPS, Instance, fixed_steps
-from dscheck.checker.rules.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.exploration import AUDIT_SAMPLE_SIZE
@@ -32,17 +32,23 @@ from dscheck.common.limits import Budget, LimitReached, enforce_limits
 from dscheck.common.resources import default_memory, default_workers
 from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
-from dscheck.trace_validation.follower import follow_logs
-from dscheck.trace_validation.matching import abridge, quote
+from dscheck.trace_validation.following.follower import follow_logs
+from dscheck.trace_validation.inputs.saved_trace import list_trace_records
 from dscheck.trace_validation.readings import LogError, Reading
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation
-from dscheck.trace_validation.saved_trace import list_trace_records
-from dscheck.trace_validation.steps import describe_unknown_step, fits_label, get_step_name, list_step_names
+from dscheck.trace_validation.semantics.matching import abridge, quote
+from dscheck.trace_validation.semantics.steps import (
+    describe_unknown_step,
+    fits_label,
+    get_step_name,
+    list_step_names,
+)
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.tracked_run import TrackedRun
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
     from dscheck.checker.traces.trace import Trace
+
 
 _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|\.\.\.|.""", re.DOTALL)
 _POSITION: Final = "story_position"
@@ -286,9 +292,6 @@ def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Bu
         cause = f"cannot choose {abridge(step.chosen)}, or {cause}"
     return [f"{prefix}{abridge(step.label)} {cause}"]
 
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.model import Model
 
 _STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+\"""")
 _BARE_NAME: Final = re.compile(r"(?<![\w.])[^\W\d]\w*+(?!\s*+[=(.])")

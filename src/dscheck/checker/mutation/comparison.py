@@ -16,8 +16,8 @@ from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.monitors.monitor import MonitorState
 from dscheck.checker.rules.networks import Queue
-from dscheck.checker.rules.quotient import Quotient
-from dscheck.checker.rules.tracked_run import observe_state
+from dscheck.checker.rules.reduction.quotient import Quotient
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.search.result import Result
 from dscheck.checker.traces.from_engine import build_trace, count_messages, diff_variables, format_variables
 from dscheck.checker.traces.trace import Trace

@@ -11,8 +11,8 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Run, current_run
 from dscheck.checker.notation.setup import SetupRun
-from dscheck.checker.rules.read_only_runs import RefinementRun
-from dscheck.checker.rules.tracked_run import TrackedRun
+from dscheck.checker.rules.runs.read_only_runs import RefinementRun
+from dscheck.checker.rules.runs.tracked_run import TrackedRun
 from dscheck.common.errors import ModelError
 
 

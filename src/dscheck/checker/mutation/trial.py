@@ -13,12 +13,12 @@ from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.counterexample import plain_counterexamples
+from dscheck.checker.search.diagnostics.growth import find_outgrown
 from dscheck.checker.search.explore import explore
-from dscheck.checker.search.growth import find_outgrown
 from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.checker.search.omissions import list_advisory
+from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.result import Result
-from dscheck.checker.search.symmetry import NotSymmetric
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import plural
 from dscheck.common.user_frames import frames_of, is_dscheck

@@ -11,9 +11,9 @@ from dscheck.checker.notation.values import order
 from dscheck.checker.rules.filters.loops import Loops
 from dscheck.checker.rules.monitors.properties import MonitoredProperty
 from dscheck.checker.rules.networks import create_network
+from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.slot_table import Slots
-from dscheck.checker.rules.tracked_run import TrackedRun, observe_state
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.nodes import Node
-    from dscheck.checker.rules.tracked_run import TrackedRun
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 T = TypeVar("T")
 

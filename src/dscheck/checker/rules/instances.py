@@ -24,14 +24,16 @@ from dscheck.checker.notation.run import Disabled, Place
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules import faults
 from dscheck.checker.rules.networks import Channel, Delivery
-from dscheck.checker.rules.step_run import StepObservations
-from dscheck.checker.rules.tracked_run import TrackedRun
+from dscheck.checker.rules.runs.step_run import StepObservations
+from dscheck.checker.rules.runs.tracked_run import TrackedRun
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.operations import Event
     from dscheck.checker.rules.monitors.properties import MonitoredProperty
+
 
 STEPS = ("action", "receive", "fault")
 """The kinds that change the state."""
@@ -309,11 +311,6 @@ def _assign(run: TrackedRun, model: Model, declared: Declared, spec: Model, args
             f"{declared}: require(...) is only for actions; a refinement mapping must be defined in every "
             "state"
         ) from None
-
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.messages import Message
-    from dscheck.checker.notation.operations import Event
 
 
 @dataclass(frozen=True)

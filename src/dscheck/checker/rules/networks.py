@@ -1,9 +1,9 @@
-"""The unordered networks, and the choice of a model's network.
+"""The networks, which store the messages in flight in places of the state.
 
     set         one place per message: whether it is in flight
     persistent  the same, but delivery does not remove the message
     bag         one place per message: the number of copies in flight
-    fifo        one place per channel: its queue (see `fifo`)
+    fifo        one place per (source, destination) channel: its queue
 
 A place is created by the first message that needs it.
 """
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.nodes import Node
-    from dscheck.checker.rules.tracked_run import TrackedRun
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 
 @dataclass(frozen=True)
@@ -157,13 +157,6 @@ class Network(ABC):
         return self._sorted
 
 
-if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
-    from dscheck.checker.notation.messages import Message
-    from dscheck.checker.notation.model import Model
-    from dscheck.checker.rules.tracked_run import TrackedRun
-
-
 class UnorderedNetwork(Network):
     """A network with one place for each message."""
 
@@ -245,13 +238,6 @@ def create_network(model: Model, slots: Slots) -> Network:
     if kind.is_ordered:
         return FifoNetwork(model, slots)
     return BagNetwork(model, slots) if kind.counts_copies else SetNetwork(model, slots)
-
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
-    from dscheck.checker.notation.messages import Message
-    from dscheck.checker.notation.model import Model
-    from dscheck.checker.rules.tracked_run import TrackedRun
 
 
 class Queue(ComparedByIdentity):

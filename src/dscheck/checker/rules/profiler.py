@@ -21,8 +21,8 @@ from dscheck.common.user_frames import is_dscheck, is_user_code
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.runs.tracked_run import Observe
     from dscheck.checker.rules.slot import Observation
-    from dscheck.checker.rules.tracked_run import Observe
 
 _SAMPLE_SPACING: Final = 16
 """After n runs of a method, the next n / 16 are not sampled."""

@@ -15,12 +15,12 @@ from dscheck._engine import Contradiction, Rules
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, PROPERTIES
 from dscheck.checker.notation.run import Disabled, Place, Run, running
 from dscheck.checker.notation.values import key, order
+from dscheck.checker.rules.audits.hidden_state import audit, describe_divergence, hidden_state_error
+from dscheck.checker.rules.audits.identity import IdentityAudit
+from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.rules.direct.runner import DirectRunner
 from dscheck.checker.rules.encoding import Encoding, StateView
-from dscheck.checker.rules.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
-from dscheck.checker.rules.hidden_state import audit, describe_divergence, hidden_state_error
-from dscheck.checker.rules.identity_audit import IdentityAudit
 from dscheck.checker.rules.instances import (
     CONDITION,
     CONTINUATION,
@@ -37,14 +37,20 @@ from dscheck.checker.rules.instances import (
     predicate_instances,
 )
 from dscheck.checker.rules.monitors.properties import monitored_properties
-from dscheck.checker.rules.permutations import PermutationTables
 from dscheck.checker.rules.profiler import Profiler
-from dscheck.checker.rules.read_only_runs import ReadOnlyRun, RefinementRun
+from dscheck.checker.rules.reduction.permutations import PermutationTables
+from dscheck.checker.rules.reduction.transposition import map_to_abstract
+from dscheck.checker.rules.runs.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
+from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun, RefinementRun
+from dscheck.checker.rules.runs.step_run import (
+    FIRST_TREE,
+    HalfRun,
+    OtherStateNeeded,
+    StepObservations,
+    StepRun,
+)
+from dscheck.checker.rules.runs.tracked_run import Diverged, Observe, TrackedRun, observe_state
 from dscheck.checker.rules.slot import State
-from dscheck.checker.rules.step_run import FIRST_TREE, HalfRun, OtherStateNeeded, StepObservations, StepRun
-from dscheck.checker.rules.surroundings import Surroundings
-from dscheck.checker.rules.tracked_run import Diverged, Observe, TrackedRun, observe_state
-from dscheck.checker.rules.transposition import map_to_abstract
 from dscheck.common.errors import ModelError, user_code
 from dscheck.common.limits import raise_if_out_of_memory
 
@@ -53,7 +59,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
-    from dscheck.checker.rules.transposition import Atom
+    from dscheck.checker.rules.reduction.transposition import Atom
 
 _TREE_KINDS = {
     **dict.fromkeys(STEPS, "step"),

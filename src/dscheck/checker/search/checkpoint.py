@@ -20,8 +20,8 @@ from dscheck.common.version import version
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
+    from dscheck.checker.search.reduction.symmetry import SymmetryReduction
     from dscheck.checker.search.request import Request
-    from dscheck.checker.search.symmetry import SymmetryReduction
 
 SCHEMA: Final = CHECKPOINT.schema
 DEFAULT_INTERVAL_SECONDS: Final = 600.0

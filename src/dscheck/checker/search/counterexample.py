@@ -1,4 +1,10 @@
-"""Counterexample construction: minimised if time allows, otherwise as the engine found it."""
+"""Counterexample construction: minimised if time allows, otherwise as the engine found it.
+
+The first violation in BFS order need not be the simplest of its length. So restricted copies of the model are
+searched, never deeper than the original trace: first with the steps of fewer nodes; then, if that is small,
+with the trace's own actions and any deliveries, for the run that sends the fewest messages. Finally,
+commuting steps are grouped by node.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +18,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from dscheck._engine import Search
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import LEMMAS, MONITORED
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.system import System
-from dscheck.checker.rules.tracked_run import observe_state
 from dscheck.checker.traces.evidence import build_finding
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.operations import explain_operations
@@ -22,10 +28,13 @@ from dscheck.common.limits import enforce_limits
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
-    from dscheck.checker.rules.system import System
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.traces.finding import Finding
+    from dscheck.checker.traces.slicing import EngineFinding
     from dscheck.checker.traces.trace import Trace
+
 
 _is_plain: Final = ContextVar("plain counterexamples", default=False)
 
@@ -73,13 +82,6 @@ def build_counterexample(
         trace_unminimized=True,
     )
 
-
-if TYPE_CHECKING:
-    from dscheck._engine import Report
-    from dscheck._engine import Step as EngineStep
-    from dscheck.checker.rules.instances import Instance
-    from dscheck.checker.search.symbolic.report import SymbolicReport
-    from dscheck.checker.traces.slicing import EngineFinding
 
 Candidate = tuple[System, "list[EngineStep]", "EngineFinding"]
 """A system, one of its paths from an initial state, and the violation at its end."""

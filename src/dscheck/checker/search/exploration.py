@@ -12,34 +12,34 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.views import VIEW
-from dscheck.checker.rules.identity_audit import IDENTITY_ADVICE
+from dscheck.checker.rules.audits.identity import IDENTITY_ADVICE
+from dscheck.checker.rules.audits.surroundings import Surroundings, prepared
 from dscheck.checker.rules.profiler import MethodCost, list_costs
-from dscheck.checker.rules.quotient import Quotient
-from dscheck.checker.rules.surroundings import Surroundings, prepared
+from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.system import System
-from dscheck.checker.search.accounting import build_account, find_untested_durable
 from dscheck.checker.search.checkpoint import (
     Checkpoint,
     storage_options,
 )
 from dscheck.checker.search.counterexample import build_counterexample
-from dscheck.checker.search.coverage import Goal, collect_goals, count_actions, measure_coverage
-from dscheck.checker.search.formulas import check_formula_sizes
+from dscheck.checker.search.diagnostics.accounting import build_account, find_untested_durable
+from dscheck.checker.search.diagnostics.coverage import Goal, collect_goals, count_actions, measure_coverage
+from dscheck.checker.search.diagnostics.growth import find_growing
+from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
+from dscheck.checker.search.diagnostics.properties import find_vacuous, list_checked_properties
 from dscheck.checker.search.graph import StateGraph
-from dscheck.checker.search.growth import find_growing
 from dscheck.checker.search.lint.mistakes import find_mistakes, reject_reads_of_stored_copies
-from dscheck.checker.search.liveness import LivenessResult, check_liveness, list_liveness_properties
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin
-from dscheck.checker.search.profile import Counters, format_slowest, is_mostly_python
-from dscheck.checker.search.properties import find_vacuous, list_checked_properties
+from dscheck.checker.search.reduction.symmetry import SymmetryReduction
+from dscheck.checker.search.reduction.view import ViewAudit
 from dscheck.checker.search.request import (
     Request,
 )
 from dscheck.checker.search.result import Result, build_empty_result
 from dscheck.checker.search.symbolic.report import SymbolicReport
-from dscheck.checker.search.symmetry import SymmetryReduction
-from dscheck.checker.search.view import ViewAudit
+from dscheck.checker.search.temporal.formulas import check_formula_sizes
+from dscheck.checker.search.temporal.liveness import LivenessResult, check_liveness, list_liveness_properties
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace

@@ -19,10 +19,10 @@ from dscheck.checker.search.checkpoint import (
     open_checkpoint,
 )
 from dscheck.checker.search.exploration import Exploration, Progress
-from dscheck.checker.search.formulas import fit_engine_to_formulas
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.race import race
+from dscheck.checker.search.reduction.view import resolve_engine
 from dscheck.checker.search.request import (
     Audit,
     Engine,
@@ -32,7 +32,7 @@ from dscheck.checker.search.request import (
     resolve_model,
 )
 from dscheck.checker.search.result import Result
-from dscheck.checker.search.view import resolve_engine
+from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common.account import check_strictness
 from dscheck.common.cluster import Cluster, connected

@@ -12,8 +12,8 @@ from queue import Empty, SimpleQueue
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.rules.surroundings import Surroundings, prepared
-from dscheck.checker.search.profile import Counters
+from dscheck.checker.rules.audits.surroundings import Surroundings, prepared
+from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interrupt
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits

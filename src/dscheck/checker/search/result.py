@@ -10,13 +10,13 @@ from dscheck._compat import aliases
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.checker.search import terminal
-from dscheck.checker.search.coverage import Coverage, Goal
+from dscheck.checker.search.diagnostics.coverage import Coverage, Goal
+from dscheck.checker.search.diagnostics.profile import format_table
+from dscheck.checker.search.diagnostics.properties import EMPTY_RANGE, CheckedProperty
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.outcome import ModelOutcome, find_origin
-from dscheck.checker.search.profile import format_table
-from dscheck.checker.search.properties import EMPTY_RANGE, CheckedProperty
+from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.request import Request
-from dscheck.checker.search.symmetry import SymmetryStats
 from dscheck.checker.search.worker_pool import ClusterStats
 from dscheck.common.errors import DscheckError
 from dscheck.common.stored import RESULT

@@ -8,16 +8,16 @@ from shlex import quote
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.search.diagnostics.profile import format_summary_rows, is_mostly_python
 from dscheck.checker.search.omissions import FAILED_ADVISORY
-from dscheck.checker.search.profile import format_summary_rows, is_mostly_python
 from dscheck.common.formatting import format_duration, format_size, plural
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
-    from dscheck.checker.search.coverage import Coverage
+    from dscheck.checker.search.diagnostics.coverage import Coverage
+    from dscheck.checker.search.reduction.symmetry import SymmetryStats
     from dscheck.checker.search.result import Result
-    from dscheck.checker.search.symmetry import SymmetryStats
     from dscheck.checker.traces.finding import Finding
 
 

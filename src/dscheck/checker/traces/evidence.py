@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.rules.tracked_run import observe_state
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.traces.explain import MAX_LISTED_VALUES, explain
 from dscheck.checker.traces.finding import Bindings, Failure, Finding, Reason
 from dscheck.checker.traces.from_engine import format_variables

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.formulas import Atom, Compound, Condition, Formula, StepTest
-from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import CONDITION
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state
-from dscheck.checker.rules.tracked_run import observe_state
 from dscheck.checker.traces.explain import describe_condition, list_condition_values
 from dscheck.checker.traces.finding import Reason
 

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Search
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
-from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS, UNFAIR, WEAK
-from dscheck.checker.rules.quotient import Quotient
+from dscheck.checker.rules.reduction.quotient import Quotient
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state
-from dscheck.checker.rules.tracked_run import observe_state
 from dscheck.checker.traces.evidence import explain_state, format_arguments
 from dscheck.checker.traces.finding import Finding, Reason
 from dscheck.checker.traces.formulas import LassoValues

@@ -10,7 +10,7 @@ from heapq import heappop, heappush
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.tracked_run import observe_state
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.traces.from_engine import find_actor
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from dscheck._engine import Search
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
-from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS
-from dscheck.checker.rules.tracked_run import observe_state
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.traces.evidence import build_finding, explain_abstract_step, explain_step
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import format_variables

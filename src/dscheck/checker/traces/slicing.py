@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.tracked_run import observe_state
+from dscheck.checker.rules.runs.tracked_run import observe_state
 
 if TYPE_CHECKING:
     from dscheck._engine import Path

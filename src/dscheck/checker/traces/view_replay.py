@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.notation.sequences import Items
-from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import PREDICATES, STEPS
-from dscheck.checker.rules.quotient import Quotient
+from dscheck.checker.rules.reduction.quotient import Quotient
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state
-from dscheck.checker.rules.tracked_run import observe_state
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep

@@ -11,7 +11,7 @@ import click
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.explore import explore as search
-from dscheck.checker.search.symmetry import NotSymmetric
+from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.checkpoints import long_search_options, offer_new_search, store_command

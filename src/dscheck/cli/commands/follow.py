@@ -28,7 +28,7 @@ from dscheck.cli.output.progress import format_search_progress, progress_line, p
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
 from dscheck.trace_validation.follow import follow as follow_model
-from dscheck.trace_validation.logs import FORMATS
+from dscheck.trace_validation.inputs.logs import FORMATS
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
 from dscheck.trace_validation.result import Validation
 

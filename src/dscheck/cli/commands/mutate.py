@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from dscheck.checker.mutation.mutate import mutate as mutate_model
-from dscheck.checker.search.symmetry import NotSymmetric
+from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.cli.commands.explore import check_engine, check_options, engine_options
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors

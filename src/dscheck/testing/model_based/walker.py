@@ -17,15 +17,15 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.rules.footprint import DISABLED
-from dscheck.checker.rules.hidden_state import hidden_state_error
+from dscheck.checker.rules.audits.hidden_state import hidden_state_error
 from dscheck.checker.rules.instances import STEPS, Instance
+from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.from_engine import build_trace, read_variables
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.footprint import Footprint
+    from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.checker.rules.slot import Observation, State
 
 
@@ -83,7 +83,7 @@ class PathCache:
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.messages import Message
-    from dscheck.checker.rules.footprint import Footprint
+    from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.checker.rules.slot import State
     from dscheck.checker.traces.trace import Trace
 

@@ -1,4 +1,4 @@
-"""`EncodedRun`: a plain run on a state of slot values, with the model's network and monitors."""
+"""Runs on the engine's states: slot values are loaded into plain objects, and their changes encoded again."""
 
 from __future__ import annotations
 
@@ -18,14 +18,18 @@ from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import check_value, is_valid_class
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.plain.run import PlainRun
-from dscheck.checker.rules.step_run import detach
-from dscheck.checker.rules.tracked_run import TrackedRun, observe_state
+from dscheck.checker.rules.runs.step_run import detach
+from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.in_flight import MessageFilter
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.operations import Event
     from dscheck.checker.plain.state import PlainState
     from dscheck.checker.rules.encoding import Encoding
-    from dscheck.checker.rules.footprint import Effects
+    from dscheck.checker.rules.runs.footprint import Effects
     from dscheck.checker.rules.slot import Slot
+
 
 Changes = list[tuple[int, int]]
 """(slot, value number) pairs."""
@@ -110,14 +114,6 @@ def _describe_class(cls: Any) -> tuple[str, list[str]]:
     if not is_frozen or info.content or has_dict == bool(slots):
         return "", []
     return ("dict", [sys.intern(name) for name in info.caches]) if has_dict else ("slots", slots)
-
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
-    from dscheck.checker.notation.messages import Message
-    from dscheck.checker.notation.operations import Event
-    from dscheck.checker.rules.encoding import Encoding
-    from dscheck.checker.rules.footprint import Effects
 
 
 class EncodedRun(PlainRun):

@@ -15,15 +15,15 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
-from dscheck.checker.rules.footprint import DISABLED
 from dscheck.checker.rules.instances import STEPS
+from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.common.errors import recording_raised
 from dscheck.common.limits import raise_if_out_of_memory
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectQuery, DirectReply
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
     from dscheck.checker.rules.system import System
-    from dscheck.checker.rules.tracked_run import TrackedRun
 
 _TIMING_STRIDE: Final = 32
 

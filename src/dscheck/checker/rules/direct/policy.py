@@ -17,8 +17,8 @@ from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.footprint import Footprint
     from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.runs.footprint import Footprint
 
 Direct = Literal["on", "off", "auto"]
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.rules.encoding import Encoding
-    from dscheck.checker.rules.tracked_run import TrackedRun
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 MAX_FILTERS: Final = 512
 """Per loop; with further operands it is unfiltered. Each filter is applied to every new member."""

@@ -22,6 +22,11 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.tables import TrackedTable
 from dscheck.checker.notation.variables import TableVariable, Variable
 
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.notation.run import Run
+
+
 _ATOMS: Final = frozenset((type(None), bool, int, str, bytes, type))
 _MAX_DEPTH: Final = 20
 _HOOKS: Final = frozenset(
@@ -90,10 +95,6 @@ def find_class_attribute(cls: Any, name: str) -> Any:
             return base.__dict__[name]
     return MISSING
 
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.layout import Layout
-    from dscheck.checker.notation.run import Run
 
 UNKNOWN: Final = object()
 """The value of an operand that cannot be read, or is not plain."""

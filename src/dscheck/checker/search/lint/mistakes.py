@@ -21,7 +21,7 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
-    from dscheck.checker.search.coverage import StateStore
+    from dscheck.checker.search.diagnostics.coverage import StateStore
 
 
 _is_skipped: ContextVar[bool] = ContextVar("mistakes are not looked for", default=False)
@@ -75,10 +75,6 @@ def find_mistakes_in_source(
             yield from check_conditions(method)
             yield from check_statements(method)
     yield from check_unused_methods(methods)
-
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.model import Model
 
 
 def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> None:

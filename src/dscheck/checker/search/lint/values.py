@@ -28,7 +28,7 @@ from dscheck.checker.search.lint.finite_types import (
 from dscheck.common.errors import DscheckError
 
 if TYPE_CHECKING:
-    from dscheck.checker.search.coverage import StateStore
+    from dscheck.checker.search.diagnostics.coverage import StateStore
 
 _MAX_SCANNED_STATES: Final = 300_000
 """The stored states in which the first step to a value is looked for."""

@@ -16,6 +16,7 @@ from dscheck.common.text import wrap_words
 if TYPE_CHECKING:
     import networkx as nx
 
+
 Point = tuple[float, float]
 
 _MAX_DETAILED_STATES: Final = 60
@@ -178,9 +179,6 @@ def _render_legend(actions: list[str], top: float) -> Iterator[str]:
         line = element("path", d=f"M16 {y:.0f}h26")
         yield element("g", line, text(action, x=50.0, y=y + 4), class_=f"step key a{index % _COLOURS}")
 
-
-if TYPE_CHECKING:
-    import networkx as nx
 
 _SWEEPS: Final = 6
 

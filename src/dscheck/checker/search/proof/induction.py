@@ -31,8 +31,8 @@ from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
+    from dscheck.checker.rules.system import System
     from dscheck.checker.search.proof.domains import Domains
-    from dscheck.common.limits import Budget
 
 
 MAX_ENUMERATED_FOOTPRINTS: Final = 100
@@ -360,10 +360,6 @@ class Induction:
         candidates = self._invariants if trees is None else trees
         return [tree for tree in candidates if not self._footprints.holds(tree, target)]
 
-
-if TYPE_CHECKING:
-    from dscheck.checker.rules.system import System
-    from dscheck.checker.search.proof.symbols import SymbolicState
 
 _MAX_SECONDS: Final = 3.0
 """Minimisation only helps readability, so it may stop early."""

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.footprint import DISABLED, Footprint
 from dscheck.checker.rules.instances import PREDICATES
+from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
 from dscheck.checker.rules.slot import Group, Observation, Slot
 from dscheck.checker.search.proof.symbols import Cube
 from dscheck.common.errors import HiddenState, ModelError

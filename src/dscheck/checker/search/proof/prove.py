@@ -10,10 +10,14 @@ from dscheck.checker.notation.inheritance import list_advisory_properties
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED
 from dscheck.checker.notation.revisions import describe_former_revision
-from dscheck.checker.rules.surroundings import Surroundings
+from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
-from dscheck.checker.search.accounting import describe_bounds, describe_zero_budgets, find_revision_omissions
 from dscheck.checker.search.counterexample import build_counterexample
+from dscheck.checker.search.diagnostics.accounting import (
+    describe_bounds,
+    describe_zero_budgets,
+    find_revision_omissions,
+)
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
 from dscheck.checker.search.outcome import find_origin

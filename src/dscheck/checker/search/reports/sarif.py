@@ -10,7 +10,7 @@ from urllib.parse import quote
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
-    from dscheck.checker.search.properties import CheckedProperty
+    from dscheck.checker.search.diagnostics.properties import CheckedProperty
     from dscheck.checker.search.result import Result
 
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"

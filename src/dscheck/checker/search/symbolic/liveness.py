@@ -10,9 +10,13 @@ from typing import TYPE_CHECKING
 from dscheck._engine import Aborted
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.rules.instances import UNFAIR, WEAK
-from dscheck.checker.search import liveness as vacuity
-from dscheck.checker.search.liveness import NEED_FAIRNESS, LivenessResult
 from dscheck.checker.search.symbolic.paths import find_path, reexecute
+from dscheck.checker.search.temporal.liveness import (
+    NEED_FAIRNESS,
+    BoundEvidence,
+    LivenessResult,
+    find_untested,
+)
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.liveness import explain_liveness, is_violating_lasso, iter_successors
 
@@ -20,6 +24,7 @@ if TYPE_CHECKING:
     from dscheck._engine import StateSet
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.search.symbolic.report import ReachedSets
+
 
 _GOAL, _PENDING = (1, 3), (2,)
 """The masks of `evaluate_liveness` in which the goal holds, and in which only the first condition does."""
@@ -42,7 +47,7 @@ def check_liveness(
     space, system = reached.space, reached.space.system
     space.set_limits(seconds, memory, progress and (lambda nodes: progress({"nodes": nodes})))
     unchecked, stop, is_violated = dict.fromkeys(system.trees(*LIVENESS)), "exhausted", False
-    bound_evidence: dict[int, vacuity.BoundEvidence] = {}
+    bound_evidence: dict[int, BoundEvidence] = {}
     fair = cache(partial(_find_fair_states, reached))
     try:
         if system.trees(*NEED_FAIRNESS) and (added := system.add_batch_fairness()):
@@ -62,23 +67,21 @@ def check_liveness(
     except Aborted as halted:
         stop = str(halted)
     names = dict.fromkeys(system.instances[tree].name for tree in unchecked)
-    reasons = {} if unchecked else vacuity.find_untested(system, bound_evidence)
+    reasons = {} if unchecked else find_untested(system, bound_evidence)
     return LivenessResult(stop, tuple(names), has_untraced_violation=is_violated, untested=reasons)
 
 
-def _collect_bound_evidence(
-    reached: ReachedSets, tree: int, fair: Callable[[], StateSet]
-) -> vacuity.BoundEvidence:
+def _collect_bound_evidence(reached: ReachedSets, tree: int, fair: Callable[[], StateSet]) -> BoundEvidence:
     """Return the vacuity evidence of a property; `fair` caches `_find_fair_states`."""
     diagrams, expanded = reached.space.diagrams, reached.expanded
     kind, goal = reached.space.system.instances[tree].kind, _select_states(reached, tree, _GOAL)
     if kind == "recoverable":
         stranded = diagrams.difference(expanded, diagrams.states_reaching(expanded, goal))
-        return vacuity.BoundEvidence(bool(goal), True, not stranded)
+        return BoundEvidence(bool(goal), True, not stranded)
     if kind != "leads_to":
-        return vacuity.BoundEvidence(bool(goal), True, bool(fair()))
+        return BoundEvidence(bool(goal), True, bool(fair()))
     cause = _select_states(reached, tree, _CAUSE)
-    return vacuity.BoundEvidence(bool(goal), bool(cause), bool(diagrams.intersection(cause, fair())))
+    return BoundEvidence(bool(goal), bool(cause), bool(diagrams.intersection(cause, fair())))
 
 
 def _find_fair_states(reached: ReachedSets) -> StateSet:
@@ -147,12 +150,6 @@ def _build_violation(
     assert loop is None or is_violating_lasso(system, tree, path, loop), "the lasso must be valid in Python"
     trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult("violation", (), explain_liveness(system, tree, path, loop), trace)
-
-
-if TYPE_CHECKING:
-    from dscheck._engine import StateSet
-    from dscheck._engine import Step as EngineStep
-    from dscheck.checker.search.symbolic.report import ReachedSets
 
 
 class FairCycles:

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.footprint import DISABLED
-from dscheck.checker.rules.step_run import FIRST_TREE
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.step_run import FIRST_TREE
 
 if TYPE_CHECKING:
     from dscheck._engine import StateSet

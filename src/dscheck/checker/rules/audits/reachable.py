@@ -1,0 +1,274 @@
+"""A walk over everything outside the state that the methods of a model can reach.
+
+It follows attributes of the model, its nodes and their classes, and from each function the globals that it
+names, its closure and its defaults. It does not enter the code of libraries.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections import deque
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from dis import get_instructions, opmap
+from enum import Enum
+from functools import _lru_cache_wrapper, cached_property, partial
+from inspect import unwrap
+from random import SystemRandom
+from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from typing import Any
+
+from dscheck.checker.notation.introspection import inspect_type
+from dscheck.checker.notation.marks import mark_of
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.variables import Variable, variables_of
+from dscheck.checker.rules.audits import randomness, snapshots
+from dscheck.checker.rules.audits.snapshots import Mutable
+
+_MAX_OBJECTS = 20_000
+_FREE_PREFIX = "free:"
+_ATOMS = frozenset((type(None), bool, int, float, str, bytes, range))
+_INTERNAL = frozenset(
+    ("layout", "params", "mutants", "pinned", "caught", "_behaviour", "_model", "_abc_impl")
+)
+_SETTINGS = ("network", "breaks", "_is_anonymous")
+_GENERATED = ("_abc_impl", "_fields", "_field_defaults", "_make", "_replace", "_asdict")
+_DATA_MODULES = ("collections", "queue")
+"""The modules of the standard library whose objects are data, unlike loggers, files and threads."""
+_STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
+"""Names that access the state, besides those of variables."""
+
+
+def _nested_codes(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object, and those of the functions and comprehensions in it."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _nested_codes(constant)
+
+
+def _used_names(code: CodeType) -> set[str]:
+    """Return the globals and attributes that a function names, and its free variables with a prefix."""
+    return {name for nested in _nested_codes(code) for name in nested.co_names} | {
+        _FREE_PREFIX + n for n in code.co_freevars
+    }
+
+
+def _bound_names(code: CodeType, operation: str) -> set[str]:
+    """Return the names that a function binds with one opcode: STORE_GLOBAL, STORE_DEREF or IMPORT_NAME."""
+    candidates = (nested for nested in _nested_codes(code) if opmap[operation] in nested.co_code[::2])
+    return {
+        instruction.argval
+        for nested in candidates
+        for instruction in get_instructions(nested)
+        if instruction.opname == operation
+    }
+
+
+class Reachable:
+    """The mutable objects, caches and sources of randomness that a model can reach after setup."""
+
+    def __init__(self, model: Model) -> None:
+        self.mutables: list[Mutable] = []
+        self.caches: list[tuple[Any, FunctionType]] = []
+        """Each `cached_property` or `lru_cache` with its function."""
+        self.may_be_nondeterministic = False
+        """Whether a source of random numbers or a clock is among them."""
+        self.may_compare_identity = False
+        """Whether a function uses `is`, other than to test for None in a condition, or `id`."""
+        self._owners = (model, *model.layout.nodes)
+        classes = dict.fromkeys(base for owner in self._owners for base in type(owner).__mro__)
+        self._modules = {cls.__module__ for cls in classes if cls not in (*Model.__mro__, *Node.__mro__)}
+        self._state_names = {*_STATE_ACCESSORS, *(name for cls in classes for name in variables_of(cls))}
+        self._mentions: dict[str, set[str]] = {}
+        self._setup_only = self._find_setup_methods(type(model))
+        self._seen: dict[int, Any] = {}
+        self._bound: set[tuple[int, str]] = set()
+        self._owned: deque[tuple[str, Any]] = deque((str(owner), owner) for owner in self._owners)
+        self._owned += [(cls.__name__, cls) for cls in classes]
+        self._shared: deque[tuple[str, Any]] = deque(model.params.items())
+        self._seen.update((id(value), value) for value in model.params.values())
+        self._walk(self._owned, is_owned=True)
+        for value in model.params.values():  # these belong to the caller
+            self._seen.pop(id(value), None)
+        self._walk(self._shared, is_owned=False)
+
+    def may_read(self, code: CodeType) -> bool:
+        """Return whether a function names a variable, directly or through the functions that it names."""
+        return not self._state_names.isdisjoint(self._closure(_used_names(code)))
+
+    def _closure(self, names: Iterable[str]) -> set[str]:
+        reached, todo = set(names), list(names)
+        while todo:
+            new = self._mentions.get(todo.pop(), set()) - reached
+            reached |= new
+            todo += new
+        return reached
+
+    def _find_setup_methods(self, cls: type[Model]) -> dict[str, list[FunctionType]]:
+        """Find `setup` and the methods that it calls. They are walked only if another function names them."""
+        methods: dict[str, list[FunctionType]] = {}
+        for base in cls.__mro__[: cls.__mro__.index(Model)]:
+            for name, member in vars(base).items():
+                if isinstance(function := getattr(member, "__func__", member), FunctionType):
+                    methods.setdefault(name, []).append(function)
+        setup_methods, todo = {}, ["setup"]
+        while todo:
+            if (name := todo.pop()) in methods:
+                setup_methods[name] = methods.pop(name)
+                todo += [used for function in setup_methods[name] for used in _used_names(function.__code__)]
+        return {
+            name: functions for name, functions in setup_methods.items() if not any(map(mark_of, functions))
+        }
+
+    def _is_library(self, module: Any) -> bool:
+        if module in self._modules or not isinstance(module, str):
+            return False
+        package = module.partition(".")[0]
+        if package == "dscheck":
+            return not module.startswith("dscheck.models")
+        file = getattr(sys.modules.get(module), "__file__", None) or ""
+        return package in sys.stdlib_module_names or "-packages" in file
+
+    def _walk(self, queue: deque[tuple[str, Any]], is_owned: bool) -> None:
+        while queue and len(self._seen) < _MAX_OBJECTS:
+            name, value = queue.popleft()
+            if type(value) in _ATOMS or id(value) in self._seen:
+                continue
+            self._seen[id(value)] = value
+            if randomness.is_source(value):
+                self.may_be_nondeterministic = True
+                self._shared.append((name, getattr(value, "__self__", None)))
+            elif (referents := self._visit_callable(name, value)) is not None:
+                self._shared += referents
+            else:
+                queue += self._visit_data(name, value, is_owned)
+
+    def _visit_callable(self, name: str, value: Any) -> list[tuple[str, Any]] | None:
+        """Return the objects that a function or function wrapper refers to; None for other objects."""
+        cls = type(value)
+        if cls is FunctionType:
+            return list(self._visit_function(name, value))
+        if issubclass(cls, cached_property | _lru_cache_wrapper):
+            function = value.func if isinstance(value, cached_property) else value.__wrapped__
+            if isinstance(inner := unwrap(function), FunctionType) and not self._is_library(inner.__module__):
+                self.caches.append((value, inner))
+            return [(name, function)]
+        if issubclass(cls, property | staticmethod | classmethod | partial | MethodType):
+            return [(name, part) for part in gc.get_referents(value)]
+        return [(name, value.__self__)] if cls is BuiltinFunctionType else None
+
+    def _visit_function(self, name: str, function: FunctionType) -> Iterator[tuple[str, Any]]:
+        code, namespace = function.__code__, function.__globals__
+        rebound = _bound_names(code, "STORE_DEREF") if code.co_freevars else ()
+        referents = {}
+        for free, variable in zip(code.co_freevars, function.__closure__ or (), strict=True):
+            with suppress(ValueError):  # not bound
+                referents[free] = variable.cell_contents
+                if free in rebound:
+                    self.mutables.append(snapshots.watch_cell(free, variable))
+        if self._is_library(namespace.get("__name__")):
+            yield from referents.items()
+            return
+        names = _used_names(code)
+        self.may_compare_identity |= not names.isdisjoint(("id", "is_", "is_not")) or any(
+            opmap["IS_OP"] in nested.co_code[::2] for nested in _nested_codes(code)
+        )
+        for method in sorted(names & self._setup_only.keys()):  # also used outside of setup
+            yield from ((method, member) for member in self._setup_only[method])
+        for alias in (function.__name__, name.rpartition(".")[2], _FREE_PREFIX + name):
+            self._mentions.setdefault(alias, set()).update(names)
+        for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
+            yield f"a default argument of {function.__qualname__}", default
+        if vars(function).keys() - {"_dscheck_mark", "__wrapped__"}:
+            yield function.__qualname__, vars(function)
+        self._watch_globals(namespace, _bound_names(code, "STORE_GLOBAL"))
+        imported = _bound_names(code, "IMPORT_NAME")
+        self.may_be_nondeterministic |= any(
+            randomness.names_source_in_module(module, names) for module in imported
+        )
+        referents = {used: namespace[used] for used in names if used in namespace} | referents
+        referents |= {module: sys.modules.get(module) for module in imported}
+        for used, value in sorted(referents.items()):
+            self.may_be_nondeterministic |= randomness.may_use_source(value, names)
+            if isinstance(value, ModuleType):
+                yield from self._visit_module(value, names)
+            else:
+                yield used, value
+
+    def _visit_module(self, module: ModuleType, names: set[str]) -> Iterator[tuple[str, Any]]:
+        """Yield the members of a module that a function may use."""
+        if module.__name__ == "numpy" and "random" in names:
+            yield "numpy.random", module.random.mtrand._rand  # the attribute imports it
+        elif module.__name__ == "numpy.random":
+            yield "numpy.random", module.mtrand._rand
+        elif not self._is_library(module.__name__):
+            used = sorted(names & vars(module).keys())
+            self._watch_globals(vars(module), [name for name in used if not callable(vars(module)[name])])
+            yield from ((f"{module.__name__}.{name}", vars(module)[name]) for name in used)
+
+    def _watch_globals(self, namespace: dict[str, Any], names: Iterable[str]) -> None:
+        new = [name for name in sorted(names) if (id(namespace), name) not in self._bound]
+        self._bound.update((id(namespace), name) for name in new)
+        self.mutables += snapshots.watch_globals(namespace, new)
+
+    def _visit_data(self, name: str, value: Any, is_owned: bool) -> Iterator[tuple[str, Any]]:
+        """Register an object if it is mutable, and yield its parts."""
+        cls = type(value)
+        if issubclass(cls, type):
+            yield from self._visit_class(value, is_owned)
+            return
+        if issubclass(cls, Enum | ModuleType | Variable | SystemRandom):
+            return
+        if issubclass(cls, list | deque | set | dict):
+            self.mutables.append(snapshots.watch_container(name, value, is_owned))
+        if issubclass(cls, dict):
+            yield from ((f"{name}[...]", part) for part in dict.values(value) if type(part) not in _ATOMS)
+        elif issubclass(cls, list | deque | set | tuple | frozenset):
+            yield from ((f"{name}[...]", part) for part in value if type(part) not in _ATOMS)
+        elif mutable := snapshots.watch_opaque(name, value, is_owned):
+            self.mutables.append(mutable)
+            if cls.__module__ in ("builtins", "itertools") and cls.__name__ != "generator":
+                yield from ((name, part) for part in gc.get_referents(value))
+            return
+        package = str(cls.__module__).partition(".")[0]
+        is_foreign_data = is_owned and package not in sys.stdlib_module_names and package != "dscheck"
+        if not self._is_library(cls.__module__):
+            yield from self._visit_object(name, value, is_owned)
+            self._shared.append((cls.__name__, cls))
+        elif cls is SimpleNamespace or is_foreign_data or (is_owned and package in _DATA_MODULES):
+            yield from self._visit_object(name, value, is_owned)
+
+    def _visit_object(self, name: str, value: Any, is_owned: bool) -> Iterator[tuple[str, Any]]:
+        cls: Any = type(value)
+        if not cls.__dictoffset__ and not inspect_type(cls).slots:
+            return
+        is_owner = issubclass(cls, Model | Node)
+        is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+        mutable = snapshots.watch_attributes(name, value, is_owned, only_grows=is_owner or is_frozen)
+        self.mutables.append(mutable)
+        parts = mutable.read().items()
+        yield from ((f"{name}.{key}", part) for key, part in parts if not (is_owner and key in _INTERNAL))
+
+    def _visit_class(self, cls: type, is_owned: bool) -> Iterator[tuple[str, Any]]:
+        if self._is_library(cls.__module__):
+            return
+        is_model = issubclass(cls, Model)
+        skipped = {*_INTERNAL, *self._setup_only} if is_model else _GENERATED
+        members = {
+            name: member
+            for name, member in vars(cls).items()
+            if name not in skipped and (not name.startswith("__") or isinstance(member, FunctionType))
+        }
+        if issubclass(cls, Enum):
+            members = {name: member for name, member in members.items() if not name.endswith("_")}
+        else:
+            plain = [name for name, member in members.items() if not hasattr(type(member), "__get__")]
+            has_data = any(name not in _SETTINGS for name in plain)
+            self.mutables.append(
+                snapshots.watch_attributes(cls.__name__, cls, is_owned, only_grows=not has_data)
+            )
+        yield from ((f"{cls.__name__}.{name}", member) for name, member in members.items())
+        self._shared += [(base.__name__, base) for base in cls.__bases__]

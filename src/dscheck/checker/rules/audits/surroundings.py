@@ -1,0 +1,234 @@
+"""Watches a model's surroundings during a search: the objects outside the state that its methods can reach.
+
+A change to an object that belongs to the model is an error. Other changes may be harmless, as in a memo of
+constants or a global log. They are recorded, and the audit repeats footprints with the old contents.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator, Sized
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import cached_property
+from threading import Lock, get_ident
+from time import sleep
+from types import CodeType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from dscheck.checker.rules.audits import randomness
+from dscheck.checker.rules.audits.reachable import Reachable
+from dscheck.checker.rules.audits.snapshots import Mutable, is_filled_in, is_same
+from dscheck.common.errors import HiddenState, ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.instances import Instance
+
+_FIRST_CREDIT, _CREDIT_PER_RUN, _COST_PER_OBJECT = 20_000, 20, 40
+"""The budget for comparisons, in elements: after every run at first, then about 1 % of the work."""
+_MAX_VERSIONS = 8
+_POLL_SECONDS = 0.001
+
+T = TypeVar("T")
+Version = dict[int, Any]
+"""The contents of the objects that differ from their first contents, by position."""
+
+
+prepared: ContextVar[Surroundings | None] = ContextVar("prepared surroundings", default=None)
+"""For concurrent searches: the surroundings of this thread's model, captured before any search began."""
+
+
+class _Gate:
+    """Keeps other threads out of their models while one restores objects that they may share."""
+
+    def __init__(self) -> None:
+        self.inside: set[int] = set()
+        self._lock = Lock()
+        self._owner: int | None = None
+
+    def enter(self) -> int:
+        """Wait until a run may begin; return the thread id to discard from `inside` afterwards."""
+        thread = get_ident()
+        self.inside.add(thread)
+        while self._owner not in (None, thread):
+            self.inside.discard(thread)
+            sleep(_POLL_SECONDS)
+            self.inside.add(thread)
+        return thread
+
+    @contextmanager
+    def exclusive(self) -> Iterator[None]:
+        """Run the block while no other thread runs a model; it polls, so that it can be interrupted."""
+        while not self._lock.acquire(timeout=_POLL_SECONDS):
+            pass
+        try:
+            self._owner = get_ident()
+            while (self.inside - {self._owner}) & sys._current_frames().keys():  # only live threads
+                sleep(_POLL_SECONDS)
+            yield
+        finally:
+            self._owner = None
+            self._lock.release()
+
+
+_gate = _Gate()
+
+
+class Surroundings:
+    """Watches for hidden state during one search, which may compile the model several times."""
+
+    def __init__(self, model: Model) -> None:
+        self._lock = model.layout.lock
+        with self._lock:
+            self._reachable = reachable = Reachable(model)
+        self.may_be_nondeterministic = reachable.may_be_nondeterministic
+        self.may_compare_identity = reachable.may_compare_identity
+        self.cached: dict[int, str] = {}
+        """The cached functions that might read a variable, by the id of their code."""
+        self.before_reads: dict[CodeType, bool] = {}
+        """For each function passed to `before`: whether it has read a variable."""
+        for cache, function in reachable.caches:
+            if reachable.may_read(function.__code__):
+                self.cached[id(function.__code__)] = f"{function.__qualname__} is cached"
+                _clear_cache(cache, model)
+        self._mutables = reachable.mutables
+        with self._lock:
+            self._first = [mutable.read() for mutable in self._mutables]
+        self._last = list(self._first)
+        self._frequently_checked = [
+            index for index, mutable in enumerate(self._mutables) if not mutable.only_grows
+        ]
+        self._cost = sum(_cost(self._first[index]) for index in self._frequently_checked)
+        self._credit = _FIRST_CREDIT
+        self._changed: set[int] = set()
+        self._versions: list[Version] = []
+        self._shared_random = randomness.shared_state()
+
+    def watch(self, instance: Instance | None, perform: Callable[..., T], *arguments: Any) -> T:
+        """Perform one run of an instance, or with None many runs, and check the effects outside the state."""
+        thread = _gate.enter()
+        try:
+            if self.may_be_nondeterministic:
+                with randomness.forbid_nondeterminism(_describe_instance(instance)):
+                    result = perform(*arguments)
+            else:
+                result = perform(*arguments)
+            if instance is None:
+                self._compare(self._frequently_checked, None)
+            else:
+                self._after_run(instance)
+            return result
+        finally:
+            _gate.inside.discard(thread)
+
+    def _after_run(self, instance: Instance) -> None:
+        """Look for changes, as often as the budget allows."""
+        self._credit += _CREDIT_PER_RUN
+        if self._frequently_checked and self._credit >= self._cost:
+            is_exact = self._credit >= 2 * self._cost + _CREDIT_PER_RUN  # the previous run was checked too
+            self._credit -= self._cost
+            self._compare(self._frequently_checked, instance if is_exact else None)
+
+    def check(self) -> None:
+        """Check all objects for changes. If a library has used `random`, profile all later runs."""
+        thread = _gate.enter()
+        try:
+            self._compare(list(range(len(self._mutables))), None)
+        finally:
+            _gate.inside.discard(thread)
+        self.may_be_nondeterministic |= randomness.shared_state() != self._shared_random
+
+    def check_before_calls(self) -> None:
+        """Reject a `before` that never read a variable, unless its code may read one in other states."""
+        for code, has_read in self.before_reads.items():
+            if not has_read and not self._reachable.may_read(code):
+                raise ModelError(
+                    f"before(...) in {code.co_qualname.partition('.<locals>')[0]} ({code.co_filename}, line "
+                    f"{code.co_firstlineno}) never reads a variable, so it returns the same as after the "
+                    "step: a node is only an identifier, and a local holds a value that was already read; "
+                    "read the variable inside, as in before(lambda: s.term)"
+                )
+
+    @property
+    def changed(self) -> str:
+        """The names of the objects that have changed; empty if none has."""
+        return ", ".join(dict.fromkeys(self._mutables[index].name for index in sorted(self._changed)[:3]))
+
+    def _compare(self, positions: list[int], instance: Instance | None) -> None:
+        is_new = False
+        for index in positions:
+            mutable, last = self._mutables[index], self._last[index]
+            with self._lock:
+                current = mutable.read()
+            if is_same(current, last):
+                continue
+            self._last[index], is_new = current, True
+            self._changed.add(index)
+            if mutable.is_random or (mutable.is_owned and not is_filled_in(last, current)):
+                raise _change_error(mutable, last, current, instance)
+            self._credit -= _cost(current)
+        if is_new and len(self._versions) < _MAX_VERSIONS:
+            self._versions.append({index: self._last[index] for index in self._changed})
+
+    def versions(self) -> list[Version]:
+        """Return the first contents, and some later ones."""
+        return [{}, *self._versions]
+
+    def restore(self, version: Version) -> None:
+        """Restore earlier contents of the objects that have changed."""
+        for index in self._changed:
+            if (write := self._mutables[index].write) is not None:
+                self._last[index] = version.get(index, self._first[index])
+                write(self._last[index])
+
+    @contextmanager
+    def preserve(self) -> Iterator[None]:
+        """Restore the objects' present contents after the block."""
+        with _gate.exclusive():
+            current = {index: self._mutables[index].read() for index in self._changed}
+            try:
+                yield
+            finally:
+                self.restore(current)
+
+
+def _describe_instance(instance: Instance | None) -> str:
+    if instance is None:
+        return "a method of the model"
+    return f"{instance.label()} ({instance.source.__qualname__})"
+
+
+def _cost(content: object) -> int:
+    return _COST_PER_OBJECT + (len(content) if isinstance(content, Sized) else 0)
+
+
+def _clear_cache(cache: Any, model: Model) -> None:
+    """Empty a cache, so that its function runs where it is watched."""
+    if not isinstance(cache, cached_property):
+        cache.cache_clear()
+        return
+    name = str(cache.attrname)
+    for owner in (model, *model.layout.nodes):
+        if getattr(type(owner), name, None) is cache:
+            vars(owner).pop(name, None)
+
+
+def _change_error(mutable: Mutable, last: Any, current: Any, instance: Instance | None) -> HiddenState:
+    step = _describe_instance(instance)
+    if mutable.is_random:
+        return HiddenState(
+            f"{step} draws a random number from {mutable.name}, so the search would see one outcome only; "
+            f"{randomness.CHOOSE_ADVICE}"
+        )
+    keys = (
+        [key for key in last if not is_same([last[key]], [current.get(key)])]
+        if isinstance(last, dict)
+        else []
+    )
+    part = f" (its {keys[0]!r})" if keys else ""
+    return HiddenState(
+        f"{step} changes {mutable.name}{part}, which is not in the state, so the checker would not see it "
+        "change; objects are read-only after setup: declare what changes with var(...) in the model or in a "
+        "class of nodes, and assign it a new value, such as a frozen dataclass"
+    )

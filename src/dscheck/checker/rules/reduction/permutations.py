@@ -1,0 +1,131 @@
+"""Permutation tables for the engine's symmetry reduction.
+
+For each transposition of two adjacent atoms of a class, the tables hold the image of every value, decision
+tree and set. The engine composes all other permutations from these.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Sequence
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from dscheck.checker.notation.run import Collection
+from dscheck.checker.notation.values import key
+from dscheck.checker.rules.instances import SYMMETRY_CHECK
+from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition, unordered_key
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.system import System
+
+_Images = list[tuple[list[tuple[int, int]], list[int], list[int]]]
+"""For each transposition: the images of new values, trees and sets."""
+
+
+class PermutationTables:
+    """The tables for some classes of atoms that are presumed symmetric."""
+
+    def __init__(self, system: System, classes: Sequence[Sequence[Atom]], max_compared: int | None) -> None:
+        self._system = system
+        self._transpositions = [
+            Transposition(system.encoding, *neighbours) for atoms in classes for neighbours in pairwise(atoms)
+        ]
+        self._sizes: list[int] = []
+        """The number of values of each slot that are already in the tables."""
+        self._group_count = self._instance_count = 0
+        self._trees: dict[Hashable, int | None] = {}
+        """Trees by lookup key; None where the key is ambiguous."""
+        self._slot_images: list[dict[int, int]] = [{} for _ in self._transpositions]
+        self._checked_sizes: dict[Collection, int] = {}
+        """The number of members of each filtered set whose images have been checked."""
+        system.rules.enable_symmetry([len(atoms) for atoms in classes], max_compared)
+
+    def update(self) -> None:
+        """Extend the engine's tables with all new items and their images, up to a fixed point."""
+        cells: list[tuple[int, int]] = []
+        images: _Images = [([], [], []) for _ in self._transpositions]
+        while self._add_new_items(cells, images):
+            pass
+        if cells or images[0][1] or images[0][2]:
+            self._check_filtered_sets(cells, images)
+            try:
+                self._system.rules.extend_symmetry(cells, images)
+            except ValueError as error:
+                raise NotPermutable(str(error)) from None
+
+    def _add_new_items(self, cells: list[tuple[int, int]], images: _Images) -> bool:
+        """Add the images of all new items; return whether there were any."""
+        system, slots = self._system, self._system.encoding.slots
+        values = [
+            (slot, number)
+            for slot, size in zip(slots.all(), [*self._sizes, *[0] * len(slots.all())], strict=False)
+            for number in range(size, len(slot.values))
+        ]
+        self._sizes = [len(slot.values) for slot in slots.all()]
+        groups = slots.groups()[self._group_count :]
+        self._group_count += len(groups)
+        trees = range(self._instance_count, len(system.instances))
+        self._instance_count = len(system.instances)
+        for tree in trees:
+            self._index(tree)
+        cells += [(slot.number, number) for slot, number in values]
+        for transposition, (value_images, tree_images, set_images) in zip(
+            self._transpositions, images, strict=True
+        ):
+            for slot, number in values:
+                image_slot = slots[transposition.map_place(slot.place)]
+                value_images.append(
+                    (
+                        image_slot.number,
+                        image_slot.number_of(transposition.map_content(slot.place, slot.values[number])),
+                    )
+                )
+            set_images += [
+                slots.group(transposition.map_collection(collection)).number for collection, _ in groups
+            ]
+            tree_images += [self._map_tree(transposition, tree) for tree in trees]
+        return bool(values or groups or trees)
+
+    def _check_filtered_sets(self, cells: list[tuple[int, int]], images: _Images) -> None:
+        """Check that each transposition maps a filtered set onto its image, as the engine assumes."""
+        slots = self._system.encoding.slots
+        for slot_images, (value_images, _, _) in zip(self._slot_images, images, strict=True):
+            slot_images.update((cell[0], image[0]) for cell, image in zip(cells, value_images, strict=True))
+        for collection in list(slots.selected):
+            members = slots.group(collection).slots
+            if new := members[self._checked_sizes.get(collection, 0) :]:
+                self._checked_sizes[collection] = len(members)
+                for transposition, slot_images in zip(self._transpositions, self._slot_images, strict=True):
+                    image = slots.group(transposition.map_collection(collection))
+                    if not {slot_images[slot] for slot in new}.issubset(image.slots):
+                        raise NotPermutable(f"a loop over {collection} has an asymmetric condition")
+
+    def _index(self, tree: int) -> None:
+        instance = self._system.instances[tree]
+        method = instance.kind, instance.name
+        if instance.delivery is not None:
+            self._trees[*method, instance.delivery.identity] = tree
+        elif instance.kind != SYMMETRY_CHECK:
+            unordered = (*method, "any order", unordered_key(instance.args))
+            self._trees[unordered] = None if unordered in self._trees else tree
+            self._trees[*method, key(instance.args)] = tree
+
+    def _map_tree(self, transposition: Transposition, tree: int) -> int:
+        """Return the tree of the same step or predicate for the swapped atoms."""
+        system, instance = self._system, self._system.instances[tree]
+        method = instance.kind, instance.name
+        if instance.kind == SYMMETRY_CHECK:
+            return tree
+        if instance.delivery is not None:
+            message = transposition.map_value(system.first_message(instance))
+            system.register_messages([message])
+            for new_tree in range(self._instance_count, len(system.instances)):
+                self._index(new_tree)
+            return self._trees[*method, system.encoding.network.delivery(message).identity]  # type: ignore[return-value]
+        exact, unordered = transposition.map_arguments(instance.args)
+        image = self._trees.get((*method, exact))
+        if image is None:
+            image = self._trees.get((*method, "any order", unordered))
+        if image is None:
+            raise NotPermutable(f"{instance.label()} has no counterpart")
+        return image

@@ -1,0 +1,42 @@
+"""Footprints: the record of one run, which becomes a path in a decision tree."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from dscheck._engine import Path
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
+
+DISABLED = -1
+"""The leaf of a run whose guard failed."""
+FIRST_ERROR = -2
+"""The leaf of a run that raised exception number 0; that of exception k is k lower."""
+
+Effects = tuple[list[tuple[int, int]], list[int]]
+"""The effects of a run: (slot, new value) pairs, and the operators to apply after them."""
+NO_EFFECTS: Effects = ([], [])
+
+
+@dataclass(frozen=True)
+class Footprint:
+    """A run's observations and choices, and its outcome."""
+
+    path: Path
+    leaf: int
+    effects: Effects
+    run: TrackedRun
+    result: Any
+    """The method's return value."""
+    error: BaseException | None
+    """The exception that it raised, if any."""
+
+    def next_picks(self, fixed_count: int) -> list[int] | None:
+        """Return the picks of the next run that keeps the first `fixed_count`; None after the last."""
+        choices = [(-code, picked) for code, picked in self.path if code < 0]
+        while len(choices) > fixed_count:
+            arity, picked = choices.pop()
+            if picked + 1 < arity:
+                return [earlier for _, earlier in choices] + [picked + 1]
+        return None

@@ -1,0 +1,108 @@
+"""Runs that cannot change the state that they read: for properties and refinement mappings."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from types import FrameType
+from typing import TYPE_CHECKING, Any
+
+from dscheck.checker.notation.properties import ReadOnly
+from dscheck.checker.notation.run import Collection, Loop, Place, Run
+from dscheck.checker.rules.runs.footprint import Effects
+from dscheck.checker.rules.runs.tracked_run import Observe, TrackedRun, observe_state
+from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.in_flight import MessageFilter
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.nodes import Node
+    from dscheck.checker.notation.operations import Event
+    from dscheck.checker.rules.encoding import Encoding
+
+
+class ReadOnlyRun(ReadOnly, TrackedRun):
+    """A tracked run that rejects all changes."""
+
+    def __init__(self, encoding: Encoding, observe: Observe, name: str) -> None:
+        super().__init__(encoding, observe)
+        self.property = name
+
+
+class RefinementRun(Run):
+    """A run that reads a model's state and assigns the variables of its abstract model.
+
+    It delegates to two runs: the concrete one records the footprint, and the abstract one the effects.
+    Choices, sends and operations go to the concrete run, which rejects them.
+    """
+
+    def __init__(self, concrete: ReadOnlyRun, abstract: Encoding) -> None:
+        self.concrete = concrete
+        self.abstract = TrackedRun(abstract, observe_state(abstract.default))
+        self._owners = {id(abstract.model), *map(id, abstract.layout.nodes)}
+
+    @property
+    def observer(self) -> TrackedRun:
+        return self.concrete
+
+    def effects(self) -> Effects:
+        """Return the assignments, encoded for the abstract model."""
+        return self.abstract.effects()
+
+    def _side(self, target: Place | Collection) -> TrackedRun:
+        return self.abstract if id(target.owner) in self._owners else self.concrete
+
+    def _readable_side(self, place: Place) -> TrackedRun:
+        side = self._side(place)
+        if side is self.abstract and place not in side.touched():
+            raise ModelError(
+                f"{self.concrete.property} reads {place} of the abstract model without having assigned it; "
+                "compute the value from the variables of self"
+            )
+        return side
+
+    def read(self, place: Place) -> Any:
+        return self._readable_side(place).read(place)
+
+    def write(self, place: Place, value: Hashable) -> None:
+        self._side(place).write(place, value)
+
+    def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
+        return self._readable_side(place).view(place, name, function)
+
+    def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
+        """Update an abstract variable, starting from its declared initial value."""
+        self._side(place).operate(place, name, function)
+
+    def contains(self, collection: Collection, element: Hashable) -> bool:
+        return self._side(collection).contains(collection, element)
+
+    def put(self, collection: Collection, element: Hashable, member: bool) -> None:
+        self._side(collection).put(collection, element, member)
+
+    def size(self, collection: Collection) -> int:
+        return self._side(collection).size(collection)
+
+    def members(self, collection: Collection) -> Iterator[Any]:
+        return self._side(collection).members(collection)
+
+    def open_loop(self, frame: FrameType, owner: Model | Node | None) -> Loop | None:
+        return self.concrete.open_loop(frame, owner)
+
+    def choose(self, options: Sequence[Any]) -> Any:
+        return self.concrete.choose(options)
+
+    def send(self, message: Message) -> None:
+        self.concrete.send(message)
+
+    def is_in_flight(self, message: Message) -> bool:
+        return self.concrete.is_in_flight(message)
+
+    def count_in_flight(self, message_filter: MessageFilter) -> int:
+        return self.concrete.count_in_flight(message_filter)
+
+    def list_in_flight(self, message_filter: MessageFilter) -> Iterator[Message]:
+        return self.concrete.list_in_flight(message_filter)
+
+    def record(self, event: Event) -> None:
+        self.concrete.record(event)

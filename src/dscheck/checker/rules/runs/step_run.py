@@ -1,0 +1,152 @@
+"""Step properties: methods that read two states, compiled to decision trees that each read one.
+
+The engine evaluates trees alternately on the state before a step and the state after it. A run has access to
+one of the two, and to the earlier observations of the other. When it needs a new observation of the other
+state, it ends, and its leaf names the tree that continues there.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from enum import Enum
+from inspect import isroutine
+from types import CodeType, FunctionType, GeneratorType, MethodType, ModuleType
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from dscheck.checker.notation.conditions import describe_value
+from dscheck.checker.notation.introspection import ComparedByIdentity
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.run import running
+from dscheck.checker.notation.values import NotAValue
+from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun
+from dscheck.common.errors import ControlFlow, ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.encoding import Encoding
+    from dscheck.checker.rules.runs.tracked_run import Observe, TrackedRun
+    from dscheck.checker.rules.slot import Observation
+
+FIRST_TREE: Final = 2
+"""A leaf from this value on continues with the tree numbered `leaf - FIRST_TREE`."""
+
+_PLAIN = frozenset((type(None), bool, int, float, str, bytes))
+_NOT_TRAVERSED = (NotAValue, ComparedByIdentity, Message, Enum, type, ModuleType)
+_VIEWS: dict[type, Callable[[Any], Any]] = {
+    type(view({})): view for view in (dict.keys, dict.values, dict.items)
+}
+
+ObservationResults = tuple[tuple[int, int], ...]
+
+
+class OtherStateNeeded(ControlFlow):
+    """The run needs a new observation of the state that it has no access to."""
+
+
+@dataclass(frozen=True)
+class StepObservations:
+    """The observations of the states before and after a step so far, and which state is read next."""
+
+    before: ObservationResults = ()
+    after: ObservationResults = ()
+    is_after: bool = False
+
+    def extend(self, path: Sequence[tuple[int, int]]) -> StepObservations:
+        """Add observations of the current state, and switch to the other state."""
+        if self.is_after:
+            return replace(self, after=(*self.after, *path), is_after=False)
+        return replace(self, before=(*self.before, *path), is_after=True)
+
+
+class _EarlierRun(ReadOnlyRun):
+    """The run over the state before a step; it counts observations, also repeated ones."""
+
+    observation_count = 0
+
+    def _observe(self, observation: Observation) -> int:
+        self.observation_count += 1
+        return super()._observe(observation)
+
+
+class StepRun(ReadOnlyRun):
+    """A run that reads the state after a step, and through `before` the state before it."""
+
+    def __init__(self, encoding: Encoding, before: Observe, after: Observe, name: str) -> None:
+        super().__init__(encoding, after, name)
+        self.earlier = _EarlierRun(encoding, before, name)
+        self.before_reads: dict[CodeType, bool] = {}
+        """For each function passed to `before`: whether it has read a variable."""
+
+    def evaluate_before(self, function: Callable[[], Any]) -> Any:
+        """Evaluate `function` in the earlier state, and copy the result, which may be a tracked view."""
+        if self.cached:
+            self.earlier.cached = self.cached
+        count = self.earlier.observation_count
+        with running(self.earlier):
+            result = detach(function())
+        self.has_copies |= self.earlier.has_copies
+        if (code := getattr(function, "__code__", None)) and not self.before_reads.get(code):
+            self.before_reads[code] = self.earlier.observation_count > count
+        return result
+
+
+def detach(result: Any) -> Any:
+    """Deep-copy a result of `before`; reject any part of it that would read variables later."""
+    if type(result) in _PLAIN:
+        return result
+    if isroutine(result) or isinstance(result, Iterator):
+        _reject_lazy(result)
+    views: list[Any] = []
+    seen, todo = set(), [result]
+    while todo:
+        part = todo.pop()
+        if type(part) in _PLAIN or id(part) in seen or isinstance(part, _NOT_TRAVERSED):
+            continue
+        seen.add(id(part))
+        is_local = isinstance(part, FunctionType) and "<locals>" in part.__qualname__
+        if is_local or isinstance(part, GeneratorType | MethodType | Model):
+            _reject_lazy(part)
+        if type(part) in _VIEWS:
+            views.append(part)
+        if not isinstance(part, FunctionType):
+            todo += gc.get_referents(part)
+    copies: dict[int, Any] = {}
+    for view in reversed(views):  # deepcopy cannot copy dict views
+        copies[id(view)] = _VIEWS[type(view)](deepcopy(dict(view.mapping), copies))
+    return deepcopy(result, copies)
+
+
+def _reject_lazy(result: object) -> NoReturn:
+    raise ModelError(
+        f"before(...) returned {describe_value(result)}, which would read the state after the step; write "
+        "tuple(...) around a generator, and return a variable instead of the model"
+    )
+
+
+class HalfRun(StepRun):
+    """A step run that has access to only one of the two states."""
+
+    def __init__(
+        self, encoding: Encoding, observations: StepObservations, observe: Observe, name: str
+    ) -> None:
+        before, after = (
+            (_raise_other_state_needed, observe)
+            if observations.is_after
+            else (observe, _raise_other_state_needed)
+        )
+        super().__init__(encoding, before, after, name)
+        self.earlier.preload(observations.before)
+        self.preload(observations.after)
+        self._is_after = observations.is_after
+
+    @property
+    def observer(self) -> TrackedRun:
+        """The run over the accessible state."""
+        return self if self._is_after else self.earlier
+
+
+def _raise_other_state_needed(observation: Observation) -> int:
+    raise OtherStateNeeded

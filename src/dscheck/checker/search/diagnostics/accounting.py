@@ -1,0 +1,145 @@
+"""The account of a search or a proof: what it covered, left out and assumed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from dscheck.checker.notation.properties import LIVENESS, PROPERTIES
+from dscheck.checker.notation.revisions import find_revision, list_missing_properties
+from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.notation.views import name_views
+from dscheck.checker.rules.faults import can_happen
+from dscheck.checker.rules.instances import STRONG, UNFAIR, WEAK, declared_fairness
+from dscheck.checker.search.diagnostics.properties import NO_OPERATION
+from dscheck.checker.search.omissions import FAILED_ADVISORY
+from dscheck.checker.search.temporal.liveness import NEED_FAIRNESS
+from dscheck.common.account import Account, Doubt, Exercise, Omission
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.result import Result
+
+
+def build_account(system: System, result: Result) -> Account:
+    """Return the account of a search; `result` need not have its verdict yet."""
+    model = system.model
+    counts = {"state": result.states, "transition": result.transitions}
+    return Account(
+        exercised=tuple(Exercise(unit, n) for unit, n in counts.items() if result.states and n is not None),
+        left_out=tuple(_find_omissions(system, result)),
+        assumptions=(
+            *_describe_liveness_assumptions(
+                model, {checked.kind for checked in result.properties}, result.actions
+            ),
+            *(describe_bounds(model) if result.pruned else ()),
+            *([f"states with the same {name_views(model)} behave alike"] if result.merged else ()),
+            *([f"depth at most {result.depth}"] if result.stop == "depth" else ()),
+            *describe_zero_budgets(model),
+        ),
+        untested=tuple(_find_untested(result)),
+        allow_vacuous=result.request.allow_vacuous,
+    )
+
+
+def describe_bounds(model: Model) -> Iterator[str]:
+    """Yield the assumption that runs stay within the model's bounds, if it has any."""
+    if names := [declared.name for declared in model.declared("bound")]:
+        yield f"runs stay within @bound {', '.join(names)}"
+
+
+def describe_zero_budgets(model: Model) -> Iterator[str]:
+    """Yield the assumption that faults with a budget of 0 never happen, if there are any."""
+    layout = model.layout
+    if names := [place.name for fault, place in layout.budgets.items() if not can_happen(layout, fault)]:
+        yield f"no {', '.join(names)} (fault budget 0)"
+
+
+def find_revision_omissions(model: Model) -> Iterator[Omission]:
+    """Yield the properties that only a later revision of a catalogue model has, if there are any."""
+    if names := list_missing_properties(type(model)):
+        reason = f"newer than revision {find_revision(type(model))} of the model"
+        yield Omission(", ".join(names), len(names), reason, "check the latest revision")
+
+
+def find_untested_durable(model: Model) -> tuple[str, ...]:
+    """Return the variables declared with `durable(...)`, if no node can crash."""
+    if can_happen(model.layout, "crash"):
+        return ()
+    return tuple(
+        f"{cls.__name__}.{name}"
+        for cls in dict.fromkeys(map(type, model.layout.nodes))
+        for name, variable in variables_of(cls).items()
+        if variable.is_declared_durable
+    )
+
+
+def _describe_liveness_assumptions(
+    model: Model, kinds: Collection[str], taken: Mapping[str, int | None]
+) -> Iterator[str]:
+    """Yield the assumptions of the checked liveness properties.
+
+    All fair actions are listed, however many: any of them may be an adversary's step.
+    """
+    fairness = dict.fromkeys(("restart", "heal"), WEAK)
+    fairness |= {
+        method.name: declared_fairness(method)
+        for kind in ("action", "receive")
+        for method in model.declared(kind)
+    }
+    fair = {name: fairness[name] for name, count in taken.items() if count != 0 and name in fairness}
+    fair = {name: strength for name, strength in fair.items() if strength != UNFAIR}
+    needs_fairness = any(kind in kinds for kind in NEED_FAIRNESS)
+    if needs_fairness and fair:
+        groups = {
+            word: [name for name in fair if fair[name] == strength]
+            for word, strength in (("weak", WEAK), ("strong", STRONG))
+        }
+        listed = (f"{word} fairness of {', '.join(names)}" for word, names in groups.items() if names)
+        yield f"{' and '.join(listed)} (write fair=False on an action that need never happen)"
+    handlers = [method.name for method in model.declared("receive") if taken.get(method.name) != 0]
+    needs_delivery = "recoverable" in kinds or (needs_fairness and not fair.keys().isdisjoint(handlers))
+    if model.network == "persistent" and handlers and needs_delivery:
+        yield 'no message is lost forever (network = "persistent")'
+
+
+def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
+    checked = {entry.name for entry in result.properties}
+    declared = (entry.name for kind in PROPERTIES for entry in system.model.declared(kind))
+    if result.request.omission is not None:
+        yield result.request.omission
+    elif names := [name for name in declared if name not in checked]:
+        yield Omission(", ".join(names), len(names), "not selected", "leave out --property", ignored=True)
+    if result.finding is None and result.stop == "exhausted" and (names := list(result.unreached)):
+        yield Omission(", ".join(names), len(names), FAILED_ADVISORY)
+    yield from find_revision_omissions(system.model)
+    if names := list(result.undecided_by_depth):
+        reason = "liveness, which --depth cannot decide"
+        yield Omission(", ".join(names), len(names), reason, "leave out --depth")
+    if system.spec is not None:
+        spec = system.spec.model
+        if names := [entry.name for kind in LIVENESS for entry in spec.declared(kind)]:
+            reason = "@refines does not check the liveness of the abstract model"
+            qualified_names = ", ".join(f"{spec}.{name}" for name in names)
+            remedy = f"state it in {system.model} too"
+            yield Omission(qualified_names, len(names), reason, remedy, ignored=True)
+
+
+def _find_untested(result: Result) -> Iterator[Doubt]:
+    """Yield the reasons why the properties of a finished search could not fail."""
+    if result.finding is not None or not result.is_finished:
+        return
+    if result.is_partial and not result.undecided_by_depth:
+        remedy = (
+            "raise the @bound or, if it limits a counter or a log that grows forever, replace it by a @view"
+        )
+        yield from (Doubt(reason, remedy) for reason in result.undecided.values())
+    vacuous = dict(result.vacuous)
+    are_vacuous = all(checked.name in vacuous for checked in result.properties)
+    if result.is_partial and are_vacuous and NO_OPERATION in vacuous.values():
+        limit = "--depth" if result.stop == "depth" else "the @bound"
+        yield Doubt(f"nothing was tested: {NO_OPERATION} within {limit}", f"raise {limit}")
+    elif result.is_vacuous:
+        remedy = "correct the properties, or choose parameters and limits that exercise them"
+        yield Doubt("nothing was tested: every property is vacuous", remedy)

@@ -1,0 +1,101 @@
+"""The properties that a search checked: their source locations, and which of them are vacuous."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.formulas import StepTest
+from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.marks import Declared
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.temporal.liveness import LivenessResult
+
+EMPTY_RANGE: Final = "its parameters have an empty range"
+NO_OPERATION: Final = "no operation was recorded"
+
+
+@dataclass(frozen=True, slots=True)
+class CheckedProperty:
+    """A property that was checked, or an @ends method."""
+
+    name: str
+    kind: str
+    """Its decorator: always, sometimes, eventually, ...; lemma only if it was selected."""
+    file: str
+    line: int
+    """The first line of its method, including decorators."""
+
+
+def list_checked_properties(system: System, selected: Collection[str] | None) -> tuple[CheckedProperty, ...]:
+    """Return the properties and goals of a model, or the selected ones."""
+    kinds = (*SAFETY, *LIVENESS, "sometimes", *(() if selected is None else LEMMAS))
+    declared = [method for kind in kinds for method in system.model.declared(kind)]
+    return tuple(
+        CheckedProperty(method.name, method.kind, *_locate(method))
+        for method in declared
+        if selected is None or method.name in selected
+    )
+
+
+def _locate(method: Declared) -> tuple[str, int]:
+    code = method.function.__code__
+    return code.co_filename, code.co_firstlineno
+
+
+def find_vacuous(
+    system: System,
+    properties: Collection[CheckedProperty],
+    terminal_states: int | None,
+    liveness: LivenessResult | None,
+) -> tuple[tuple[str, str], ...]:
+    """Return (name, reason) for each property that could not fail, and each @ends that was never needed."""
+    reasons = {checked.name: _explain_vacuity(system, checked) for checked in properties}
+    reasons |= {} if liveness is None else liveness.vacuous
+    if terminal_states == 0:  # a constant @ends only states that there should be no terminal state
+        ends = (system.instances[tree].name for tree in system.trees("ends") if _reads_state(system, [tree]))
+        reasons |= dict.fromkeys(ends, "there is no terminal state")
+    return tuple((name, reason) for name, reason in reasons.items() if reason)
+
+
+def _explain_vacuity(system: System, checked: CheckedProperty) -> str:
+    trees = [tree for tree, instance in enumerate(system.instances) if instance.name == checked.name]
+    if checked.kind == "sometimes":  # unreached goals are reported separately
+        return ""
+    if not trees:
+        return EMPTY_RANGE
+    if checked.kind in MONITORED:
+        monitors = (
+            watch.monitor for watch in system.encoding.monitored if watch.declared.name == checked.name
+        )
+        return "" if any(len(monitor.values) > 1 for monitor in monitors) else NO_OPERATION
+    if checked.kind == "leads_to" and not _has_trigger(system, trees):
+        return "its trigger (the first condition) never holds"
+    if _reads_state(system, trees) or any(_tests_steps(system.instances[tree]) for tree in trees):
+        return ""
+    if checked.kind == "every_step" and not any(system.rules.footprints(tree) for tree in trees):
+        return "no step was taken"
+    is_mapping = checked.kind == "refines"
+    return "all states map to the same abstract state" if is_mapping else "it reads no variable"
+
+
+def _tests_steps(instance: Instance) -> bool:
+    """Return whether an instance is a formula with `enabled(...)` or `taken(...)`."""
+    return instance.formula is not None and any(
+        isinstance(atom, StepTest) for atom in instance.formula.atoms()
+    )
+
+
+def _has_trigger(system: System, trees: Sequence[int]) -> bool:
+    """Return whether the first condition of a @leads_to has held in any run."""
+    is_tracked = any(leaf >= 2 for tree in trees for _, leaf in system.rules.footprints(tree))
+    return is_tracked or system.direct.policy.method_of(trees[0]).has_trigger
+
+
+def _reads_state(system: System, trees: Collection[int]) -> bool:
+    """Return whether the result of any of these trees depends on the state."""
+    return any(path for tree in trees for path, _ in system.rules.footprints(tree))

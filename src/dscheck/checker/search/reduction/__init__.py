@@ -1,0 +1,1 @@
+"""Searches that merge equivalent states: by symmetry, or by a @view."""

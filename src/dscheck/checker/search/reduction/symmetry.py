@@ -1,0 +1,315 @@
+"""Symmetry reduction: classes of interchangeable nodes are guessed from the initial states.
+
+The search verifies the guess as it goes. If it finds an asymmetry, it restarts with smaller classes, or
+continues the unreduced search that it had paused.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from math import factorial, prod
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from dscheck._engine import Report, Rules
+from dscheck.checker.notation.marks import Declared, declared_in
+from dscheck.checker.notation.properties import COUNTED, LEMMAS, MONITORED
+from dscheck.checker.notation.values import key
+from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.encoding import Encoding
+from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition, map_to_abstract
+from dscheck.checker.search.checkpoint import CheckpointError
+from dscheck.common.cluster import ClusterError
+from dscheck.common.errors import DscheckError, HiddenState
+from dscheck.common.formatting import plural
+
+if TYPE_CHECKING:
+    from dscheck._engine import Search
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.request import Request
+
+R = TypeVar("R")
+Classes = list[list[Atom]]
+
+_SUPPORTED_KINDS: Final = (
+    "action",
+    "receive",
+    "always",
+    "sometimes",
+    COUNTED,
+    "bound",
+    "ends",
+    "refines",
+    *LEMMAS,
+    *MONITORED,
+)
+"""The kinds of methods that symmetry reduction supports."""
+_MAX_CLASS_SIZE: Final = 6
+_MAX_PERMUTATIONS: Final = 1_000
+"""Canonicalisation tries all permutations, so a larger class is split or truncated."""
+_MAX_CANDIDATES: Final = 2 * _MAX_CLASS_SIZE
+"""Only the first nodes of a type are tested for symmetry."""
+MIN_PERMUTATIONS: Final = 6
+"""With fewer permutations, as of two nodes, the reduction saves little."""
+_MAX_COMPARISONS: Final = 400_000
+"""About half a second of comparing steps."""
+AUTO_THRESHOLD_STATES: Final = 200_000
+"""With `symmetry="auto"`, the search restarts with reduction after this many states. Most end earlier."""
+MIN_RESUMED_STATES: Final = 1_000
+"""A smaller search is not worth keeping while the reduction is tried."""
+
+
+@dataclass(frozen=True, slots=True)
+class SymmetryStats:
+    """The effect of symmetry reduction on a search."""
+
+    classes: tuple[tuple[str, ...], ...]
+    """The classes of interchangeable nodes."""
+    visited: int
+    """The number of states visited: one per orbit."""
+    refused: tuple[str, ...]
+    """The reasons why other nodes are not interchangeable."""
+
+
+class NotSymmetric(DscheckError):  # noqa: N818 - an asymmetric model is not wrong
+    """Symmetry reduction was requested, but cannot be used."""
+
+
+class SymmetryReduction:
+    """The symmetry classes of one search, refined whenever the search finds an asymmetry."""
+
+    def __init__(self, system: System, request: Request) -> None:
+        self.classes: Classes = []
+        """The current guess at the classes of interchangeable nodes."""
+        self._deferred: Classes = []
+        """The classes to use once the search exceeds `state_threshold`."""
+        self._is_required = request.symmetry == "on"
+        self._refused: list[str] = []
+        self.can_pause = False
+        """Whether the search pauses at `state_threshold`, instead of ending there."""
+        self.paused: Search | None = None
+        """The unreduced search, which continues if the guess is wrong."""
+        self.has_failed = False
+        """Whether an error may have left the system unusable."""
+        self._obstacle = obstacle = _find_obstacle(system.model, request)
+        if request.symmetry == "off":
+            return
+        candidates = [] if obstacle else _limit_classes(_find_initial_classes(system))
+        if self._is_required:
+            self.classes = candidates
+            if not candidates:
+                self._refuse(obstacle or "no two nodes are symmetric in the initial states")
+        elif _count_permutations(candidates) >= MIN_PERMUTATIONS:
+            self._deferred = candidates
+
+    @property
+    def saved_form(self) -> dict[str, Any]:
+        """The data from which `restore` recreates the classes in another process."""
+        return {
+            "classes": [[str(atom) for atom in members] for members in self.classes],
+            "refused": self._refused,
+        }
+
+    def restore(self, system: System, saved: dict[str, Any]) -> None:
+        """Restore the classes of a checkpoint, without nodes that the model no longer has."""
+        if saved["classes"] and self._obstacle:
+            raise CheckpointError(
+                f"the checkpoint uses symmetry reduction, but {self._obstacle}: "
+                "start a new search in another folder"
+            )
+        atoms = {str(atom): atom for members in _find_initial_classes(system) for atom in members}
+        classes = [[atoms[name] for name in members if name in atoms] for members in saved["classes"]]
+        self.classes = [members for members in classes if len(members) > 1]
+        self._refused, self._deferred = saved["refused"], []
+
+    @property
+    def state_threshold(self) -> int | None:
+        """The number of states after which the search restarts with reduction; None if it does not."""
+        return AUTO_THRESHOLD_STATES if self._deferred else None
+
+    @property
+    def max_comparisons(self) -> int | None:
+        """The limit on step comparisons while there are few states; None if symmetry is required."""
+        return None if self._is_required else _MAX_COMPARISONS
+
+    def _refuse(self, reason: str) -> None:
+        self._refused.append(reason)
+        if self._is_required and not self.classes:
+            raise NotSymmetric(f"symmetry reduction is not possible: {'; '.join(self._refused)}")
+
+    @contextmanager
+    def fall_back_on_error(self) -> Iterator[None]:
+        """Disable the reduction if the search fails with it. A real error recurs in the next attempt."""
+        try:
+            yield
+        except (NotSymmetric, HiddenState, CheckpointError, ClusterError):
+            raise
+        except Exception as error:
+            if not self.classes:
+                raise
+            self.classes = []
+            # The engine raises RuntimeError between two queries if the comparisons cost too much.
+            self.has_failed = type(error) not in (NotPermutable, RuntimeError)
+            self._refuse(str(error))
+
+    def accept_or_refine(self, system: System, search: Search | None, report: R) -> R | None:
+        """Return the report, or None if the search must restart because the classes have changed."""
+        if not isinstance(report, Report):
+            return report
+        if self._deferred and report.stop == "states":
+            self.classes, self._deferred = self._deferred, []
+            if costly := system.direct.policy.list_costly(report.states):
+                self.classes = []
+                self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
+            self.paused = search if self.can_pause and report.states >= MIN_RESUMED_STATES else None
+            return None
+        if report.finding is None or report.finding[0] != "unlike":
+            return report
+        assert search is not None
+        (tree,), state = system.instances[report.finding[1]].args, report.trace[-1][2]
+        counterpart, moved, symmetric_pairs = search.explain_asymmetry(tree, state)
+        nodes = [node for members in self.classes for node in members]
+        remaining = _split_classes(
+            self.classes, lambda a, b: (nodes.index(a), nodes.index(b)) in symmetric_pairs
+        )
+        if remaining == self.classes:
+            moved_nodes = {nodes[index] for index, _ in moved}
+            remaining = [
+                rest for members in remaining if len(rest := [n for n in members if n not in moved_nodes]) > 1
+            ]
+        is_worth_restart = self.paused is None or _count_permutations(remaining) >= MIN_PERMUTATIONS
+        self.classes = remaining if is_worth_restart else []
+        labels = [system.instances[index].label() for index in (tree, counterpart)]
+        steps = len(report.trace) - 1
+        after = f"after {plural(steps, 'step')}" if steps else "at the start"
+        permutation = _describe_permutation([(nodes[index], nodes[to]) for index, to in moved])
+        self._refuse(f"{labels[0]} differs from {labels[1]} {permutation}, {after}")
+        return None
+
+    def summarize(self, report: Any) -> SymmetryStats | None:
+        """Return the statistics; None if reduction was neither used nor refused."""
+        if not self.classes and not self._refused:
+            return None
+        classes = tuple(tuple(str(node) for node in members) for members in self.classes)
+        visited = sum(report.stored) if isinstance(report, Report) else 0
+        return SymmetryStats(classes, visited, tuple(self._refused))
+
+
+def _describe_permutation(moved: Sequence[tuple[Atom, Atom]]) -> str:
+    if len(moved) == 2:
+        return f"when {moved[0][0]} and {moved[1][0]} are swapped"
+    return f"under the permutation {', '.join(f'{source} -> {target}' for source, target in moved)}"
+
+
+def _find_obstacle(model: Model, request: Request) -> str:
+    """Return the reason why a search cannot use symmetry reduction; empty if it can."""
+    if request.engine != "explicit":
+        return "only the explicit engine supports it"
+    if request.walks is not None:
+        return "random walks do not support it"
+    if model.declared(VIEW):
+        return "it does not support a @view"
+    if request.coverage:
+        return "coverage needs every state"
+    if request.states is not None:
+        return "it does not support a state limit"
+    if any(start.sent for start in model.layout.starts):
+        return "it does not support initial messages in flight"
+    for declared in list_unsupported(model):
+        if request.properties is None or declared.name in request.properties:
+            return f"it does not support @{declared.kind} {declared.name}"
+    return ""
+
+
+def list_unsupported(model: Model) -> Iterator[Declared]:
+    """Yield the properties that cannot be checked with symmetry reduction."""
+    for declared in declared_in(type(model)):
+        # A goal without parameters is reachable from all states of an orbit, or from none.
+        is_common_goal = declared.kind == "recoverable" and not any(model.instances_of(declared))
+        if declared.kind not in _SUPPORTED_KINDS and not is_common_goal:
+            yield declared
+
+
+def _find_initial_classes(system: System) -> Classes:
+    """Return the nodes of one type, and strings of one domain, that are symmetric in the initial states."""
+    model = system.model
+    starts = [
+        _InitialStates(model, candidate) for candidate in (system, system.spec) if candidate is not None
+    ]
+
+    def can_swap(*atoms: Atom) -> bool:
+        return all(start.are_invariant_under_swap(*atoms) for start in starts)
+
+    node_types = dict.fromkeys(type(node) for node in model.layout.nodes)
+    candidates: Classes = [
+        [node for node in model.layout.nodes if type(node) is node_type] for node_type in node_types
+    ]
+    used_names = {node.name for node in model.layout.nodes}
+    for values in model.layout.domains.values():
+        if {*map(type, values)} == {str} and used_names.isdisjoint(values):
+            used_names.update(values)
+            candidates.append(list(values))
+    return _split_classes([members[:_MAX_CANDIDATES] for members in candidates], can_swap)
+
+
+class _InitialStates:
+    """The initial states of a model, in a separate encoding so that trial permutations allocate no slots."""
+
+    def __init__(self, concrete: Model, system: System) -> None:
+        self._concrete = concrete
+        self._encoding = Encoding(system.model, Rules(), system.encoding.monitored)
+        views = map(self._encoding.view, self._encoding.initial)
+        self._states = [list(view.variables()) for view in views]
+        self._keys = {frozenset((place, key(value)) for place, value in state) for state in self._states}
+
+    def are_invariant_under_swap(self, first: Atom, second: Atom) -> bool:
+        """Return whether swapping two atoms, or their counterparts here, preserves the set of states."""
+        atoms = map_to_abstract((first, second), self._concrete, self._encoding.model)
+        permutation = Transposition(self._encoding, *atoms)
+        try:
+            return self._keys == {
+                frozenset(
+                    (permutation.map_place(place), key(permutation.map_content(place, value)))
+                    for place, value in state
+                )
+                for state in self._states
+            }
+        except NotPermutable:
+            return False
+
+
+def _split_classes(classes: Classes, can_swap: Callable[[Atom, Atom], bool]) -> Classes:
+    """Split the classes into parts whose members are pairwise interchangeable."""
+    refined: Classes = []
+    for members in classes:
+        parts: Classes = []
+        for node in members:
+            # interchangeability is transitive
+            match = next((part for part in parts if can_swap(part[0], node)), None)
+            if match is None:
+                parts.append([node])
+            else:
+                match.append(node)
+        refined += [part for part in parts if len(part) > 1]
+    return refined
+
+
+def _count_permutations(classes: Classes) -> int:
+    return prod(factorial(len(members)) for members in classes)
+
+
+def _limit_classes(classes: Classes) -> Classes:
+    """Split or truncate the classes to stay within `_MAX_CLASS_SIZE` and `_MAX_PERMUTATIONS`."""
+    limited: Classes = []
+    for members in classes:
+        rest: Sequence[Atom] = members
+        while len(rest) > 1:
+            count = _count_permutations(limited)
+            size = max(n for n in range(1, _MAX_CLASS_SIZE + 1) if count * factorial(n) <= _MAX_PERMUTATIONS)
+            if size == 1:
+                return limited
+            limited.append(list(rest[:size]))
+            rest = rest[size:]
+    return [members for members in limited if len(members) > 1]

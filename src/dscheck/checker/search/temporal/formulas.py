@@ -1,0 +1,166 @@
+"""@temporal properties in a search: the question for the engine, and whether the answer tested anything."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from dscheck.checker.notation.formulas import FALSE, SPLIT_ADVICE, Atom, Compound, Formula, StepTest
+from dscheck.checker.notation.properties import TEMPORAL
+from dscheck.checker.search.temporal.automata import (
+    Automaton,
+    TooLarge,
+    number_propositions,
+    translate_negation,
+)
+from dscheck.checker.traces.formulas import find_condition_trees, find_matching_trees
+from dscheck.common.errors import DscheckError, ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.request import Request
+
+NO_PREMISE: Final = "its premise holds in no fair run"
+
+
+@dataclass(frozen=True, slots=True)
+class FormulaQuestion:
+    """One instance of a @temporal property, as the engine takes it. A proposition is a bit mask."""
+
+    violations: Automaton
+    witnesses: Automaton | None
+    """Accepts the runs that meet the formula's premise. None if every run does, and there surely is one."""
+    is_complete: bool
+    """Whether no @bound has cut the search, so that every path starts a fair run."""
+    predicates: list[tuple[int, int]]
+    """The proposition and the tree of each condition."""
+    enabled: list[int]
+    """For each tree, the propositions that are true if it is enabled; empty if there are none."""
+    taken: list[int]
+    """The same for its being taken."""
+
+
+class FormulaEvidence(NamedTuple):
+    """Facts about one instance of a formula that no fair run violates."""
+
+    has_witness: bool
+    """Some fair run meets its premise, if it has one."""
+    has_trigger: bool
+    """Some finite path meets its premise, if it has one."""
+    has_bad_prefix: bool
+    """Some finite path violates it, however it goes on. All fair continuations are then beyond the search."""
+
+
+def fit_engine_to_formulas(model: Model, request: Request) -> Request:
+    """Return the request with the explicit engine, if it is "auto" and has to check a formula.
+
+    Raises:
+        DscheckError: it asks the symbolic engine to check a formula.
+    """
+    selected = request.properties
+    names = [one.name for one in model.declared(TEMPORAL) if selected is None or one.name in selected]
+    if not names or request.engine == "explicit":
+        return request
+    if request.engine == "symbolic":
+        raise DscheckError(
+            f"the symbolic engine cannot check @temporal {', '.join(names)}; use the explicit engine, or "
+            "select the other properties with --property"
+        )
+    return replace(request, engine="explicit", layers=None)
+
+
+def check_formula_sizes(system: System) -> None:
+    """Raise ModelError if a formula is too large. Call it before the search, which may take long."""
+    for tree in system.trees(TEMPORAL):
+        _translate(system.instances[tree], bounded=False)
+
+
+def _translate(instance: Instance, *, bounded: bool) -> tuple[dict[Atom, int], Automaton, Automaton | None]:
+    """Return the propositions of an instance, and the automata of its violations and witnesses."""
+    assert instance.formula is not None
+    try:
+        propositions = number_propositions(instance.formula)
+        violations = translate_negation(instance.formula, propositions)
+        premises = _drop_conclusions(instance.formula)
+        witnesses = translate_negation(premises, propositions) if bounded or premises is not FALSE else None
+    except TooLarge as limit:
+        raise ModelError(
+            f"{_name(instance)}: the formula is too large, since its automaton has more than {limit}; "
+            f"{SPLIT_ADVICE}"
+        ) from None
+    return propositions, violations, witnesses
+
+
+def _drop_conclusions(formula: Formula) -> Formula:
+    """Replace what a formula demands by FALSE. It applies to the runs that violate the result."""
+    if not isinstance(formula, Compound):
+        return FALSE
+    if formula.operator == "implies":
+        premise, conclusion = formula.operands
+        return Compound("implies", premise, _drop_conclusions(conclusion))
+    if formula.operator in ("always", "and"):
+        operands = [_drop_conclusions(operand) for operand in formula.operands]
+        if operands and all(operand is not FALSE for operand in operands):
+            return Compound(formula.operator, *operands)
+    return FALSE
+
+
+def build_question(system: System, tree: int, *, bounded: bool) -> FormulaQuestion:
+    """Return the question for an instance. The search must have finished, so that all steps are known."""
+    propositions, violations, witnesses = _translate(system.instances[tree], bounded=bounded)
+    predicates = [(propositions[atom], own) for atom, own in find_condition_trees(system, tree).items()]
+    tests: dict[str, list[int]] = {}
+    for atom, proposition in propositions.items():
+        if isinstance(atom, StepTest):
+            by_tree = tests.setdefault(atom.test, [0] * len(system.instances))
+            for step in find_matching_trees(system, atom):
+                by_tree[step] |= proposition
+    return FormulaQuestion(
+        violations, witnesses, not bounded, predicates, tests.get("enabled", []), tests.get("taken", [])
+    )
+
+
+def _name(instance: Instance) -> str:
+    return instance.label() if instance.args else instance.name
+
+
+def _group_by_property(
+    system: System, evidence: Mapping[int, FormulaEvidence]
+) -> dict[str, list[tuple[Instance, FormulaEvidence]]]:
+    """Group the instances by name, without those whose formula is a constant."""
+    by_name: dict[str, list[tuple[Instance, FormulaEvidence]]] = defaultdict(list)
+    for tree, entry in evidence.items():
+        instance = system.instances[tree]
+        if instance.formula is not None and list(instance.formula.atoms()):
+            by_name[instance.name].append((instance, entry))
+    return by_name
+
+
+def find_vacuous_formulas(system: System, evidence: Mapping[int, FormulaEvidence]) -> dict[str, str]:
+    """Return the formulas that apply to no fair run, each with the reason; `evidence` is by tree."""
+    return {
+        name: NO_PREMISE
+        for name, instances in _group_by_property(system, evidence).items()
+        if not any(entry.has_witness for _, entry in instances)
+    }
+
+
+def find_untested_formulas(system: System, evidence: Mapping[int, FormulaEvidence]) -> dict[str, str]:
+    """Return the formulas that a @bound leaves undecided, each with the reason; `evidence` is by tree."""
+    by_name = _group_by_property(system, evidence)
+    return {name: reason for name, instances in by_name.items() if (reason := _explain_untested(instances))}
+
+
+def _explain_untested(instances: list[tuple[Instance, FormulaEvidence]]) -> str:
+    for instance, entry in instances:
+        if entry.has_bad_prefix:
+            return f"a path violates {_name(instance)}, but no fair run that starts so stays within the bound"
+        if entry.has_trigger and not entry.has_witness:
+            return f"no fair run to which {_name(instance)} applies stays within the bound"
+    if not any(entry.has_witness for _, entry in instances):
+        return f"no fair run to which {instances[0][0].name} applies stays within the bound"
+    return ""

@@ -1,0 +1,169 @@
+"""Liveness checking on the explicit state graph: fair-cycle detection and goal reachability (AG EF).
+
+It runs after the search has found no safety violation.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
+from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.slot import is_same_state
+from dscheck.checker.search.reduction.view import confirm_path
+from dscheck.checker.search.temporal.formulas import (
+    FormulaEvidence,
+    build_question,
+    find_untested_formulas,
+    find_vacuous_formulas,
+)
+from dscheck.checker.traces.from_engine import build_trace
+from dscheck.checker.traces.liveness import explain_liveness
+
+if TYPE_CHECKING:
+    from dscheck._engine import LivenessReport, Search
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.traces.finding import Finding
+    from dscheck.checker.traces.trace import Trace
+
+
+NEED_FAIRNESS: Final = tuple(kind for kind in LIVENESS if kind != "recoverable")
+"""The kinds of properties that quantify over fair runs."""
+
+
+@dataclass(frozen=True, slots=True)
+class LivenessResult:
+    """The outcome of checking the liveness properties."""
+
+    stop: str
+    """exhausted, violation, or the reason for stopping early: time, memory, states, interrupted."""
+    unchecked: tuple[str, ...]
+    """The properties that were not checked."""
+    finding: Finding | None = None
+    trace: Trace | None = None
+    stuck: int = 0
+    """The number of states from which the goal of the violated property is unreachable."""
+    has_untraced_violation: bool = False
+    """Whether a property is violated, but a limit prevented the construction of a trace."""
+    untested: Mapping[str, str] = field(default_factory=dict)
+    """The properties that a depth or a @bound leaves undecided, each with the reason."""
+    unconfirmed: str = ""
+    """The property whose counterexample exists only under the @view."""
+    rests_on_view: bool = False
+    """Whether the violation is real only if states with the same @view behave alike."""
+    vacuous: Mapping[str, str] = field(default_factory=dict)
+    """The formulas that apply to no fair run, each with the reason."""
+
+
+def list_liveness_properties(system: System) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(system.instances[tree].name for tree in system.trees(*LIVENESS)))
+
+
+def check_liveness(
+    system: System,
+    search: Search,
+    *,
+    bounded: bool,
+    seconds: float | None,
+    memory: int | None,
+    progress: Callable[[dict[str, int]], None] | None,
+) -> LivenessResult:
+    """Check the liveness properties up to the first violation. The search must have finished.
+
+    If `bounded`, a @bound cut off some runs, and `LivenessResult.untested` is filled in.
+    """
+    trees = system.trees(*LIVENESS)
+    if system.trees(*NEED_FAIRNESS):
+        system.add_batch_fairness()
+    formulas = {tree: build_question(system, tree, bounded=bounded) for tree in system.trees(TEMPORAL)}
+    report = search.check_liveness(
+        [formulas.get(tree) or (tree, system.instances[tree].kind) for tree in trees],
+        [instance.fairness for instance in system.instances],
+        bounded=bounded,
+        seconds=seconds,
+        memory=memory,
+        progress=progress,
+    )
+    unchecked = tuple(dict.fromkeys(system.instances[tree].name for tree in trees[report.holding_count :]))
+    if not report.trace:
+        return (
+            LivenessResult(report.stop, unchecked)
+            if unchecked
+            else _summarize(system, report, bounded=bounded)
+        )
+    path, loop, rests_on_view = report.trace, None, False
+    if report.cycle is not None:
+        path, loop = [*path, *report.cycle], len(path) - 1
+    if system.model.declared(VIEW):
+        if (confirmed := confirm_path(system, trees[report.holding_count], path, loop)) is None:
+            return LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
+        path, loop = confirmed
+        rests_on_view = loop is None or not is_same_state(path[loop][2], path[-1][2])
+    trace = replace(build_trace(system, path), loop=loop)
+    return LivenessResult(
+        "violation",
+        (),
+        explain_liveness(system, trees[report.holding_count], path, loop),
+        trace,
+        report.stuck,
+        rests_on_view=rests_on_view,
+    )
+
+
+def _summarize(system: System, report: LivenessReport, *, bounded: bool) -> LivenessResult:
+    """Return the result of a finished check that has found no violation."""
+    of_formulas = {
+        tree: FormulaEvidence(*flags)
+        for tree, flags in zip(system.trees(TEMPORAL), report.formula_evidence, strict=True)
+    }
+    if not bounded:
+        return LivenessResult(report.stop, (), vacuous=find_vacuous_formulas(system, of_formulas))
+    fixed = [tree for tree in system.trees(*LIVENESS) if tree not in of_formulas]
+    evidence = {tree: BoundEvidence(*flags) for tree, flags in zip(fixed, report.evidence, strict=True)}
+    untested = find_untested(system, evidence) | find_untested_formulas(system, of_formulas)
+    return LivenessResult(report.stop, (), untested=untested)
+
+
+class BoundEvidence(NamedTuple):
+    """Facts about one instance of a property, over the states within the bound."""
+
+    has_goal: bool
+    """Its goal holds in some state."""
+    has_cause: bool
+    """The first condition of a @leads_to holds in some state; True for other properties."""
+    has_witness: bool
+    """Some fair run stays within the bound, and passes the first condition if there is one.
+
+    For @recoverable: every state has a path to the goal within the bound. A path that leaves the bound may
+    lead anywhere, so it neither shows nor refutes the property.
+    """
+
+
+def find_untested(system: System, evidence: Mapping[int, BoundEvidence]) -> dict[str, str]:
+    """Return the properties that the bound leaves undecided, each with the reason; `evidence` is by tree."""
+    by_name: dict[str, list[tuple[Instance, BoundEvidence]]] = defaultdict(list)
+    for tree, entry in evidence.items():
+        by_name[system.instances[tree].name].append((system.instances[tree], entry))
+    return {name: reason for name, instances in by_name.items() if (reason := _explain_untested(instances))}
+
+
+def _explain_untested(instances: list[tuple[Instance, BoundEvidence]]) -> str:
+    applicable = [(instance, evidence) for instance, evidence in instances if evidence.has_cause]
+    if not applicable:
+        return f"the first condition of {instances[0][0].name} holds in no state within the bound"
+    for instance, evidence in applicable:
+        name = instance.label() if instance.args else instance.name
+        if not evidence.has_goal:
+            return f"the goal of {name} holds in no state within the bound"
+        if evidence.has_witness:
+            continue
+        if instance.kind == "recoverable":
+            return f"from some states, no path within the bound reaches the goal of {name}"
+        if instance.kind == "leads_to":
+            return f"no fair run that meets the first condition of {name} stays within the bound"
+        return f"no fair run stays within the bound, so {name} could not fail"
+    return ""

@@ -1,0 +1,206 @@
+"""The account of a followed log: what was compared, and what was not."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import fields, replace
+from pathlib import PurePath
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.parameters import FaultBudget
+from dscheck.checker.notation.properties import LIVENESS, SAFETY
+from dscheck.checker.notation.revisions import describe_former_revision
+from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.search.diagnostics.accounting import find_revision_omissions
+from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.trace_validation.inputs.time_stamps import MAX_DESCENTS
+from dscheck.trace_validation.semantics.liberties import Liberty, describe_liberties
+from dscheck.trace_validation.semantics.matching import abridge, describe
+
+if TYPE_CHECKING:
+    from dscheck.trace_validation.following.attempt import Attempt
+    from dscheck.trace_validation.following.search import Snapshot
+    from dscheck.trace_validation.semantics.interpreter import Interpreter
+    from dscheck.trace_validation.semantics.state import Location
+
+Coverage = Mapping[str, Mapping[str, bool]]
+"""For each kind of part of a model, and each name: whether the log has tested it."""
+
+COVERAGE_REASONS: Final = {
+    "step": "never taken",
+    "variable": "never compared",
+    "message field": "never compared",
+    "property": "not checked",
+}
+_MAX_FIELDS: Final = 30
+_MAX_SUSPECTS: Final = 5
+
+
+def measure_coverage(attempt: Attempt) -> Coverage:
+    interpreter, model = attempt.interpreter, attempt.model
+    steps = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
+    properties = [one.name for one in declared_in(type(model)) if one.kind in (*SAFETY, *LIVENESS)]
+    return {
+        "step": {name: name in interpreter.taken for name in steps},
+        "variable": _measure_variables(interpreter),
+        "message field": _measure_message_fields(interpreter),
+        "property": {name: name in attempt.request.properties for name in properties},
+    }
+
+
+def list_uncovered(coverage: Coverage) -> list[Omission]:
+    """Return the parts of a model that were not tested. They raise no doubt: no log shows all of a model."""
+    omissions = (
+        _name_all(
+            kind, [name for name, is_covered in parts.items() if not is_covered], COVERAGE_REASONS[kind]
+        )
+        for kind, parts in coverage.items()
+    )
+    return [replace(omission, ignored=True) for omission in omissions if omission.count]
+
+
+def build_account(attempt: Attempt) -> Account:
+    """Return the account of the run that got furthest."""
+    request, passed_over = attempt.request, attempt.reader.passed_over
+    omissions = [
+        Omission(plural(passed_over, "record"), passed_over, "passed over by the mapping", ignored=True),
+        *_list_unused_fields(attempt),
+        *list_uncovered(measure_coverage(attempt)),
+        *find_revision_omissions(attempt.model),
+    ]
+    checked = [Exercise("event", attempt.furthest)]
+    if request.properties:
+        checked.append(Exercise("invariant", len(request.properties)))
+    goal = attempt.search.goals[0] if attempt.search and attempt.fits else None
+    own = Account(
+        left_out=tuple(omission for omission in omissions if omission.count),
+        exercised=tuple(checked) if attempt.furthest else (),
+        assumptions=tuple(_list_assumptions(attempt, goal)),
+        untested=tuple(_list_doubts(attempt, goal)),
+        warnings=tuple(_list_warnings(attempt, goal)) if goal else (),
+        allow_vacuous=request.allow_vacuous,
+        strict=request.strict,
+    )
+    return sum((log.account for log in attempt.logs), Account()) + own
+
+
+def describe_hidden(attempt: Attempt) -> str:
+    limit = plural(attempt.request.max_hidden, "hidden step")
+    return f"at most {limit} between two events ({', '.join(attempt.request.hidden or ())})"
+
+
+def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
+    if not attempt.interpreter.taken:
+        remedy = "check that the mapping returns readings with an action or a received message"
+        yield Doubt("the log shows no step of the model", remedy)
+    if attempt.reader.unit_conflict:
+        remedy = f"convert them, or ignore them with {format_option('order_by', 'none')}"
+        yield Doubt(attempt.reader.unit_conflict, remedy)
+    has_guessed = goal and any(kind is Liberty.GUESSED_ARGUMENTS for kind, _ in goal.state.liberties)
+    if has_guessed and (name := _find_log_of_unnamed_node(attempt)):
+        problem = f"{name} is named after a node, but no record names one, and arguments were guessed"
+        yield Doubt(problem, 'add the field "node" to the records')
+
+
+def _find_log_of_unnamed_node(attempt: Attempt) -> str:
+    """Return one of several logs whose name alone shows which node of a class takes its steps."""
+    nodes = attempt.interpreter.variables.nodes
+    classes: list[type] = [type(node) for node in nodes.values()]
+    for log in attempt.logs if len(attempt.logs) > 1 and not attempt.reader.files_by_actor else ():
+        node = nodes.get(PurePath(log.name).name.partition(".")[0])
+        if classes.count(type(node)) > 1:
+            return log.name
+    return ""
+
+
+def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
+    request = attempt.request
+    assigned: dict[Location, list[str]] = {}
+    for name, where in attempt.interpreter.assigned.items():
+        assigned.setdefault(where, []).append(name)
+    if trusted := [f"{', '.join(assigned[where])} (until {where})" for where in sorted(assigned)]:
+        yield f"values taken from the log: {', '.join(trusted)}"
+    if note := describe_former_revision(type(attempt.model)):
+        yield note
+    if request.hidden:
+        yield describe_hidden(attempt)
+    if request.follows_time:
+        yield f"the events happened in the order of the field {request.time_field}"
+    elif len(attempt.streams) > 1 and request.properties:
+        yield "one of the possible orders of the events; the invariants were checked in that one"
+    if request.counts_copies:
+        yield 'equal messages arrive one by one, as with network = "bag"'
+    if goal and goal.state.liberties:
+        yield describe_liberties(goal.state.liberties)
+
+
+def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
+    request, reader = attempt.request, attempt.reader
+    if request.complete_sends and goal.unshown and request.until is None:
+        count = plural(len(goal.unshown), "message")
+        yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
+    for name, where in attempt.interpreter.omitted_entries.items():
+        yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
+    if reader.first_late_line:
+        yield (
+            f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that "
+            f"log keep their order; to sort them, use {format_option('order_by', request.time_field)}"
+        )
+    descents, has_clocks = reader.descents, attempt.search and attempt.search.has_clocks
+    if descents and 0 < descents.count <= MAX_DESCENTS * reader.event_count and not has_clocks:
+        yield (
+            f"the field {descents.field} goes back at line {descents.first_line:,}, but the lines were taken "
+            f"in their order; to sort them, use {format_option('order_by', descents.field)}"
+        )
+
+
+def _name_all(noun: str, names: Sequence[str], reason: str, remedy: str = "") -> Omission:
+    nouns = noun if len(names) == 1 else f"{noun}s".replace("ys", "ies")
+    return Omission(
+        f"{nouns} {', '.join(names)}", len(names), reason, remedy, may_hide_violation=bool(remedy)
+    )
+
+
+def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
+    """Yield the fields that the default mapping ignored; those that may matter come first."""
+    unused = dict(attempt.reader.default.unused)
+    for field, reason in attempt.search.ties.find().items() if attempt.search else ():
+        unused[field] = unused.get(field) or reason
+    suspects = [field for field, reason in unused.items() if reason]
+    for field in suspects[:_MAX_SUSPECTS]:
+        yield _name_fields([field], unused[field], "rename it, or write a mapping")
+    yield _name_fields(suspects[_MAX_SUSPECTS:], "not understood either", "rename them, or write a mapping")
+    others = _name_fields([field for field, reason in unused.items() if not reason], "not in the model")
+    yield replace(others, remedy="write a mapping, which decides what is read")
+
+
+def _name_fields(names: Sequence[str], reason: str, remedy: str = "") -> Omission:
+    """Return the omission of a log's fields, which may be long and many."""
+    listed = [abridge(name) for name in names[:_MAX_FIELDS]]
+    if len(names) > _MAX_FIELDS:
+        listed.append(f"and {len(names) - _MAX_FIELDS:,} more")
+    return replace(_name_all("field", listed, reason, remedy), count=len(names))
+
+
+def _measure_variables(interpreter: Interpreter) -> dict[str, bool]:
+    """Return whether each variable was compared, in all classes that have one of that name."""
+    model, compared = interpreter.context.model, interpreter.variables.compared
+    covered: dict[str, bool] = {}
+    for cls in dict.fromkeys(map(type, (model, *model.layout.nodes))):
+        for name, variable in variables_of(cls).items():
+            if not isinstance(variable, FaultBudget) and name not in interpreter.assigned:
+                covered[name] = covered.get(name, True) and (cls, name) in compared
+    return covered
+
+
+def _measure_message_fields(interpreter: Interpreter) -> dict[str, bool]:
+    shows_all = (type(interpreter.context.model), "in_flight") in interpreter.variables.compared
+    return {
+        f"{cls.__name__}.{field.name}": shows_all or (cls, field.name) in interpreter.steps.compared
+        for cls in interpreter.context.network.tables
+        for field in fields(cls)
+        if field.name not in ("src", "dst")
+    }

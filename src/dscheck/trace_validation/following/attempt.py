@@ -1,0 +1,201 @@
+"""An attempt to follow the logs, within the limits.
+
+A first pass takes shortcuts that may lose a valid run. If it finds no run, further passes do without them.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from dataclasses import replace
+from itertools import chain
+from typing import TYPE_CHECKING, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.garbage import collect_garbage_rarely
+from dscheck.common.limits import Budget, LimitReached
+from dscheck.common.option_names import format_option
+from dscheck.common.user_frames import last_user_frame
+from dscheck.histories.errors import HistoryError
+from dscheck.trace_validation.following.search import Search
+from dscheck.trace_validation.inputs.events import EventReader, Restart, locate_error
+from dscheck.trace_validation.inputs.logs import open_log
+from dscheck.trace_validation.inputs.streams import Stream, open_streams
+from dscheck.trace_validation.request import Request
+from dscheck.trace_validation.semantics.execution import Context
+from dscheck.trace_validation.semantics.interpreter import Interpreter
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+
+_POLL_INTERVAL: Final = 128
+_PROGRESS_SECONDS: Final = 0.25
+
+
+class _StepLimitReached(KeyboardInterrupt):
+    """Too many steps were tried without getting further in the log."""
+
+
+def describe_interrupt(interrupt: KeyboardInterrupt) -> str:
+    return str(interrupt) or "it was interrupted"
+
+
+class Attempt:
+    """One pass over the logs."""
+
+    def __init__(self, model: Model, request: Request, budget: Budget) -> None:
+        self.model, self.request, self._budget = model, request, budget
+        self.logs = [open_log(name, source, request.read_options) for name, source in request.sources]
+        context = Context.create(model, request.properties)
+        self.interpreter = Interpreter(context, request, self._poll)
+        self.reader = EventReader(self.interpreter, request)
+        self.search: Search | None = None
+        self.streams: list[Stream] = []
+        self.was_interrupted = False
+        self.stop = ""
+        """Why the search was cut short; empty if it was not."""
+        self._steps = self._steps_at_furthest = self._furthest = 0
+        self._reported = time.monotonic()
+
+    def run(self) -> Attempt:
+        """Search. Raises Restart, or DscheckError for an error in the log, the mapping or the model."""
+        request = self.request
+        try:
+            self.streams, has_clocks = open_streams(self.reader, self.logs, request)
+            self.search = Search(self.interpreter, self.streams, request, has_clocks=has_clocks)
+            with collect_garbage_rarely():
+                self.search.run()
+        except _StepLimitReached:
+            option = format_option("max_steps")
+            self.stop = f"{request.max_steps:,} steps were tried without getting further ({option})"
+        except KeyboardInterrupt as interrupt:
+            self.was_interrupted = True
+            self.stop = describe_interrupt(interrupt)
+        except (Restart, HistoryError):
+            raise
+        except BaseException as error:
+            is_users = isinstance(error, DscheckError) or last_user_frame(error) is not None
+            if self.search is None or not is_users or getattr(error, "is_located", False):
+                raise
+            raise locate_error(error, self.logs[0].name, self.search.where) from error
+        return self
+
+    def _poll(self) -> None:
+        self._steps += 1
+        if self._steps % _POLL_INTERVAL or self.search is None:
+            return
+        if self.search.furthest > self._furthest:
+            self._furthest, self._steps_at_furthest = self.search.furthest, self._steps
+        if self._steps - self._steps_at_furthest > self.request.max_steps:
+            raise _StepLimitReached
+        if self._budget.is_expired:
+            raise LimitReached("time")
+        if self.request.progress and time.monotonic() - self._reported > _PROGRESS_SECONDS:
+            self._reported = time.monotonic()
+            self.request.progress(
+                {"events": self._furthest, "steps": self._steps, "seconds": self._budget.elapsed()}
+            )
+
+    @property
+    def fits(self) -> bool:
+        """Whether it found a run through all events."""
+        return self.search is not None and bool(self.search.goals)
+
+    @property
+    def furthest(self) -> int:
+        """The largest number of events that some run explains."""
+        return self.search.furthest if self.search else 0
+
+    @property
+    def is_exhausted(self) -> bool:
+        """Whether the search ended without a run, having tried all that the limit on hidden steps allows."""
+        return not self.stop and self.search is not None and not self.search.goals
+
+    @property
+    def is_refuted(self) -> bool:
+        """Whether no run exists, with any number of hidden steps."""
+        return self.is_exhausted and self.search is not None and not self.search.needs_more_hidden
+
+
+_PROBE_STEPS: Final = 5_000
+"""The `max_steps` of the search that tests whether unlogged receipts or losses explain a mismatch."""
+
+
+def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
+    """Return the pass that decides whether the logs fit."""
+    attempt = _search_with_copies(model, request, budget)
+    reader, goals = attempt.reader, attempt.search.goals if attempt.search else []
+    is_inline = request.complete_sends and reader.has_inline_sends and not reader.has_separate_sends
+    if is_inline and goals and goals[0].unshown:  # no later record could have shown these messages
+        return _search_with_copies(model, replace(request, sends_are_inline=True), budget)
+    return attempt
+
+
+def _search_with_copies(model: Model, request: Request, budget: Budget) -> Attempt:
+    """Search on the model's network; if that fails after it merged equal messages, also keep them apart."""
+    merging = Attempt(model, request, budget).run()
+    is_thorough = not _has_merged(merging)
+    if is_thorough:
+        merging = _try_all_orders(merging, budget)
+    if merging.fits or merging.was_interrupted or not _has_merged(merging):
+        return merging
+    counting = _try_all_orders(Attempt(model, replace(request, counts_copies=True), budget).run(), budget)
+    if counting.fits or (counting.is_refuted and not _sees_network(counting)):
+        return counting  # unless the model can see them, more copies only allow more runs
+    if not is_thorough:
+        merging = _try_all_orders(merging, budget)
+    return max(merging, counting, key=lambda one: (one.fits, not one.is_refuted, one.furthest))
+
+
+def _has_merged(attempt: Attempt) -> bool:
+    return attempt.interpreter.context.network.has_merged
+
+
+def _sees_network(attempt: Attempt) -> bool:
+    interpreter = attempt.interpreter
+    is_logged = (type(attempt.model), "in_flight") in interpreter.variables.compared
+    return is_logged or interpreter.context.network.was_inspected
+
+
+def _try_all_orders(attempt: Attempt, budget: Budget) -> Attempt:
+    """Repeat an exhausted search in all orders, if the order can affect a state or a property."""
+    if not (attempt.is_exhausted and attempt.search and len(attempt.streams) > 1):
+        return attempt
+    if not (attempt.search.order_matters or attempt.interpreter.first_violation):
+        return attempt
+    thorough = Attempt(attempt.model, replace(attempt.request, tries_all_orders=True), budget).run()
+    is_no_better = thorough.is_refuted and thorough.furthest <= attempt.furthest
+    return attempt if is_no_better and _has_merged(attempt) == _has_merged(thorough) else thorough
+
+
+def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
+    """Return `receive` or `lose` if the logs never show such steps, and with them a run may get further."""
+    interpreter, request, named = attempt.interpreter, attempt.request, attempt.reader.steps_named
+    if request.hidden is not None or not interpreter.context.network.tables or interpreter.first_violation:
+        return ""
+    kinds = {
+        "receive": list(interpreter.steps.handlers),
+        "lose": ["lose"] * interpreter.context.network.may_lose,
+    }
+    for kind, names in kinds.items():
+        if not names or (kind == "lose" and not interpreter.context.network.was_inspected):
+            continue
+        rest = chain.from_iterable(stream.unread for stream in attempt.streams)
+        with suppress(DscheckError, Restart):
+            while not any(named[name] for name in (kind, *names)) and next(rest, None):
+                pass
+        if any(named[name] for name in (kind, *names)):
+            continue
+        guessing = replace(
+            request,
+            hidden=names,
+            max_hidden=_PROBE_STEPS,
+            max_steps=_PROBE_STEPS,
+            keep_run=False,
+            last_event=attempt.furthest + 1,
+        )
+        probe = _search_with_copies(attempt.model, guessing, budget)
+        if not probe.is_refuted or probe.furthest > attempt.furthest:
+            return kind
+    return ""

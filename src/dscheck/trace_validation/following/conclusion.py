@@ -1,0 +1,198 @@
+"""Turns the end of a search into a result."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.notation.values import format_value
+from dscheck.common.account import Account
+from dscheck.common.formatting import join_with_and
+from dscheck.common.verdict import Verdict
+from dscheck.histories.errors import HistoryError
+from dscheck.trace_validation.following.accounting import build_account, measure_coverage
+from dscheck.trace_validation.following.attempt import Attempt, describe_interrupt
+from dscheck.trace_validation.following.decoding import build_trace, format_variables, get_label
+from dscheck.trace_validation.following.search import KEPT_MOVES, DeadEnd, Search, Snapshot
+from dscheck.trace_validation.result import Validation
+from dscheck.trace_validation.semantics.liberties import count_by_kind
+from dscheck.trace_validation.semantics.matching import describe_record
+from dscheck.trace_validation.semantics.mismatch import Stage
+from dscheck.trace_validation.semantics.state import Location
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+_MAX_ADVISED: Final = 4
+
+
+def _advise(attempt: Attempt) -> list[str]:
+    """Say what the log should show, so that fewer runs fit it."""
+    search, wanted = attempt.search, []
+    if search is None:
+        return []
+    if search.hidden_tried:
+        wanted.append(
+            f"the steps {join_with_and(name for name, _ in search.hidden_tried.most_common(_MAX_ADVISED))}"
+        )
+    if names := list(dict.fromkeys(cell.name for cell, _ in search.uncertain.most_common()))[:_MAX_ADVISED]:
+        wanted.append(f"the values of {join_with_and(names)}")
+    if attempt.request.tries_all_orders:
+        wanted.append("a common order or vector clocks")
+    return [f"to decide it, log {'; or '.join(wanted)}"] if wanted else []
+
+
+def _name_logs(names: Sequence[str]) -> str:
+    return join_with_and(names) if len(names) <= 3 else f"the {len(names)} logs"
+
+
+def describe_interruption(model: Model, logs: Sequence[str], interrupt: KeyboardInterrupt) -> Validation:
+    """Return the result if a limit or Ctrl-C came while no search was running."""
+    return Validation(
+        verdict=Verdict.UNDECIDED,
+        headline=f"{_name_logs(logs)} {'are' if len(logs) > 1 else 'is'} undecided",
+        model=str(model),
+        params=model.params,
+        logs=tuple(logs),
+        reasons=(describe_interrupt(interrupt),),
+        was_interrupted=True,
+    )
+
+
+class Report:
+    """Builds the result of an attempt."""
+
+    def __init__(self, attempt: Attempt, remarks: Account) -> None:
+        """`remarks` is what other attempts add to the account."""
+        self._remarks = remarks
+        self._attempt, self._request, self._model = attempt, attempt.request, attempt.model
+        names = [log.name for log in attempt.logs]
+        self._subject = _name_logs(names)
+        self._is_plural = len(names) > 1
+
+    def advise(self) -> list[str]:
+        return _advise(self._attempt)
+
+    def describe_obstacle(self) -> str:
+        """Return a clause that says where and why an attempt found no run."""
+        search = self._attempt.search
+        if not (search and search.dead_end and search.dead_end.event and self._attempt.is_exhausted):
+            return "no run was found"
+        return f"{search.dead_end.event.where} does not fit: {search.dead_end.mismatch.text}"
+
+    def describe_fit(self, search: Search) -> Validation:
+        until, stop = self._request.until, self._attempt.stop
+        account = self._build_account()
+        verdict = account.verdict(complete=True)
+        scope = "" if until is None else f" up to line {until:,}"
+        headline = f"{self._subject} {'fit' if self._is_plural else 'fits'} {self._model}{scope}"
+        if verdict is not Verdict.HOLDS:
+            headline = f"{self._subject}: undecided, because {account.obstacle}"
+        reasons = [f"more states may be possible there: {stop}"] if stop else []
+        if violation := self._attempt.interpreter.first_violation:
+            reasons.append(f"another run that fits up to {violation[1]} violates {violation[0]} there")
+        states = [
+            {**format_variables(goal.variables), "in_flight": format_value(frozenset(goal.in_flight))}
+            for goal in (() if until is None else search.goals)
+        ]
+        distinct = tuple({tuple(state.values()): state for state in states}.values())
+        result = self._build(verdict, headline, reasons, search.goals[0], account)
+        return replace(result, states=distinct)
+
+    def describe_undecided(self, stop: str, advice: Sequence[str]) -> Validation:
+        search = self._attempt.search
+        event = search and search.frontier_event
+        dead_end = (
+            search.dead_end
+            if search and search.dead_end and search.dead_end.progress == search.furthest
+            else None
+        )
+        event = dead_end.event if dead_end else event
+        place = (
+            f" at {self._format_place(event.where, is_counted=not self._attempt.was_interrupted)}"
+            if event
+            else ""
+        )
+        reasons = [
+            stop,
+            *([f"in the runs that were tried, {dead_end.mismatch.text}"] if dead_end else []),
+            *(dead_end.mismatch.details if dead_end else ()),
+            *advice,
+        ]
+        headline = f"{self._subject} {'are' if self._is_plural else 'is'} undecided{place}"
+        result = self._build(
+            Verdict.UNDECIDED,
+            headline,
+            reasons,
+            dead_end.snapshot if dead_end else None,
+            self._build_account(),
+        )
+        return self._locate(result, event.where, event.record) if event else result
+
+    def describe_mismatch(self, dead_end: DeadEnd) -> Validation:
+        mismatch, event = dead_end.mismatch, dead_end.event
+        place = f"at {self._format_place(event.where)}" if event else "in its initial state"
+        reasons = [mismatch.text, *mismatch.details]
+        headline = f"{self._subject} {'do' if self._is_plural else 'does'} not fit {self._model} {place}"
+        if finding := mismatch.finding:
+            arguments = f" for {finding.arguments_text}" * bool(finding.arguments)
+            verb = "violate" if self._is_plural else "violates"
+            headline, reasons = f"{self._subject} {verb} {finding.name}{arguments} {place}", []
+        elif mismatch.cells:
+            reasons.append(_describe_last_write(dead_end))
+        if not finding and (violation := self._attempt.interpreter.first_violation):
+            reasons.append(f"another run that fits up to {violation[1]} violates {violation[0]} there")
+        logs, nodes = len(self._attempt.logs), len(self._model.layout.nodes)
+        if mismatch.stage is Stage.NO_MESSAGE and 1 < logs < nodes:
+            reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
+        reasons += self._remarks.warnings
+        result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
+        result = replace(result, finding=finding)
+        return self._locate(result, event.where, event.record) if event else result
+
+    def _build(
+        self, verdict: Verdict, headline: str, reasons: Sequence[str], last: Snapshot | None, account: Account
+    ) -> Validation:
+        length = None if self._request.keep_run else KEPT_MOVES
+        trace, step_lines = build_trace(self._model, last, length) if last else (None, ())
+        return Validation(
+            verdict=verdict,
+            headline=headline,
+            model=str(self._model),
+            params=self._model.params,
+            logs=tuple(log.name for log in self._attempt.logs),
+            reasons=tuple(reasons),
+            trace=trace,
+            step_lines=step_lines,
+            events=self._attempt.search.furthest if self._attempt.search else 0,
+            account=account,
+            liberties=count_by_kind(last.state.liberties if last else {}),
+            was_interrupted=self._attempt.was_interrupted,
+            coverage=measure_coverage(self._attempt),
+        )
+
+    def _locate(self, result: Validation, where: Location, record: Any) -> Validation:
+        return replace(
+            result, file=where.file or result.logs[0], line=where.line, record=describe_record(record)
+        )
+
+    def _format_place(self, where: Location, *, is_counted: bool = True) -> str:
+        log = next(log for log in self._attempt.logs if where.file in ("", log.name))
+        with suppress(HistoryError, KeyboardInterrupt):  # the rest of the file does not affect the verdict
+            return f"{where} of {log.count_lines():,}" if is_counted else str(where)
+        return str(where)
+
+    def _build_account(self) -> Account:
+        return build_account(self._attempt) + self._remarks
+
+
+def _describe_last_write(dead_end: DeadEnd) -> str:
+    cells, path = dead_end.mismatch.cells, dead_end.snapshot.state.path
+    move = path.find_last_write(cells) if path else None
+    if move is None:
+        return f"no step has changed {join_with_and(sorted(map(str, cells))[:_MAX_ADVISED])} yet"
+    changed = min(str(cell) for cell in cells if cell in move.changed)
+    when = f"before {move.where}" if move.is_hidden else f"at {move.where}"
+    return f"{changed} was last changed {when}, by {get_label(move)}"

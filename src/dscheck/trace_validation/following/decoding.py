@@ -1,0 +1,193 @@
+"""Decoding of the last moves of a run into a trace."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Any
+
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.run import Collection
+from dscheck.checker.notation.values import format_value, order
+from dscheck.checker.traces.from_engine import describe_event, describe_message, encode_messages
+from dscheck.checker.traces.itf_values import (
+    EncodedValues,
+    Entry,
+    encode_fields,
+    encode_value,
+    make_entry,
+    name_arguments,
+)
+from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
+from dscheck.trace_validation.semantics.large_values import LongItems
+from dscheck.trace_validation.semantics.network import Envelope, count_copies
+from dscheck.trace_validation.semantics.state import Cell, Cells, Move, decode
+from dscheck.trace_validation.semantics.steps import get_actor
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.trace_validation.following.search import Snapshot
+
+
+class _Renderer:
+    """Formats and encodes variables. What the states of a trace share is rendered once."""
+
+    def __init__(self) -> None:
+        self._results: defaultdict[Callable[[Any], Any], dict[int, Any]] = defaultdict(dict)
+        """By function and id of its argument. The states keep the arguments alive."""
+        self._sorted: dict[int, list[Any]] = {}
+        self._texts: dict[int, str] = {}
+        """The members of sets, and their text, by the id of the cell's value."""
+        self._ranks: dict[Cell, dict[int, int]] = {}
+        """The order of each set's members in the last state. Sorting from there needs few comparisons."""
+
+    def format(self, cell: Cell, value: Any) -> str:
+        if isinstance(cell, Collection) and cell.universe is not None:
+            members = decode(cell, value)
+            return f"{{{', '.join(format_value(one) for one in cell.universe if one in members)}}}"
+        if isinstance(cell, Collection) or type(value) is frozenset:
+            if id(value) not in self._texts:
+                self._texts[id(value)] = ", ".join(self._map(format_value, self._sort(cell, value)))
+            return f"{{{self._texts[id(value)]}}}"
+        if isinstance(value, LongItems):
+            return f"[{', '.join(text[1:-1] for text in self._map(repr, value.chunks))}]"
+        return format_value(decode(cell, value))
+
+    def encode(self, variables: Iterable[tuple[Cell, Any]]) -> dict[str, Entry]:
+        return {str(cell): make_entry(cell, self._encode(cell, value)) for cell, value in variables}
+
+    def _encode(self, cell: Cell, value: Any) -> Any:
+        if isinstance(cell, Collection) or type(value) is frozenset:
+            return {"#set": self._map(encode_value, self._sort(cell, value))}
+        if isinstance(value, LongItems):
+            return list(chain.from_iterable(self._map(encode_value, value.chunks)))
+        return encode_value(value)
+
+    def _sort(self, cell: Cell, value: Any) -> list[Any]:
+        if id(value) not in self._sorted:
+            members = [place.key for place in value] if isinstance(cell, Collection) else list(value)
+            if {*map(type, members)} in ({int}, {str}):
+                members.sort()
+            else:
+                ranks = self._ranks.get(cell, {})
+                members.sort(key=lambda member: ranks.get(id(member), len(ranks)))
+                members.sort(key=lambda member: self._map(order, [member])[0])
+                self._ranks[cell] = {id(member): rank for rank, member in enumerate(members)}
+            self._sorted[id(value)] = members
+        return self._sorted[id(value)]
+
+    def _map(self, function: Callable[[Any], Any], items: Sequence[Any]) -> list[Any]:
+        results = self._results[function]
+        return [
+            results[name] if (name := id(item)) in results else results.setdefault(name, function(item))
+            for item in items
+        ]
+
+
+def format_variables(variables: Cells) -> dict[str, str]:
+    renderer = _Renderer()
+    return {str(cell): renderer.format(cell, value) for cell, value in variables.items()}
+
+
+def get_label(move: Move) -> str:
+    return "values from the log" if move.step is None else move.step.label()
+
+
+def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[Trace, tuple[str, ...]]:
+    """Return the last `length` steps that lead to a state (all for None), and the line of each.
+
+    The trace starts with only those messages in flight that it receives, unless it is the whole run.
+    """
+    links = list(islice(snapshot.state.path or (), length))
+    variables, steps, renderer = dict(snapshot.variables), [], _Renderer()
+    for link in links:
+        steps.append(_build_step(link.move, variables, renderer))
+        variables.update((cell, value) for cell, value in link.move.old.items() if cell in variables)
+    steps.reverse()
+    start = {str(cell): renderer.format(cell, value) for cell, value in variables.items()}
+    is_whole = not links or (links[-1].parent is None and links[-1].earlier_writes is None)
+    in_flight = Counter(_list_initial_messages(model, start) if is_whole else ())
+    trace = Trace(
+        start=start,
+        free=(),
+        steps=tuple(steps),
+        nodes=tuple(node.name for node in model.layout.nodes),
+        in_flight=tuple((in_flight | _find_unsent(steps)).elements()),
+        encoded=EncodedValues(
+            renderer.encode(variables.items()),
+            encode_messages(message for initial in model.layout.starts for message in initial.sent),
+        ),
+    )
+    lines = (
+        f"before {link.move.where}" if link.move.is_hidden else str(link.move.where) for link in links[::-1]
+    )
+    return trace, tuple(lines)
+
+
+def _build_step(move: Move, after: Cells, renderer: _Renderer) -> Step:
+    changes = [
+        Change(str(cell), renderer.format(cell, move.old[cell]), renderer.format(cell, after[cell]))
+        for cell in after
+        if cell in move.changed
+    ]
+    changed = tuple(change for change in changes if change.before != change.after)
+    variables = renderer.encode((cell, after[cell]) for cell in after if cell in move.changed)
+    if (step := move.step) is None:
+        owner = next((cell.owner.name for cell in move.old if isinstance(cell.owner, Node)), "")
+        return Step(
+            get_label(move), name="assign", actor=owner, changes=changed, encoded=EncodedValues(variables)
+        )
+    copies = Counter[TraceMessage]()
+    for cell, held in move.copies.items():
+        assert isinstance(cell, Envelope)
+        copies[describe_message(cell.message)] = count_copies(held) - count_copies(move.old[cell])
+    actor, last = get_actor(step), step.args[-1] if step.args else None
+    return Step(
+        label=step.label(),
+        kind=step.kind,
+        name=step.name,
+        actor="" if actor is None else actor.name,
+        message=describe_message(last) if isinstance(last, Message) else None,
+        picks=tuple(move.picks),
+        chosen=tuple(map(format_value, move.chosen)),
+        changes=changed,
+        sent=tuple((+copies).elements()),
+        removed=tuple((-copies).elements()),
+        operations=tuple(map(describe_event, move.recorded)),
+        others=tuple(
+            dict.fromkeys(arg.name for arg in step.args if isinstance(arg, Node) and arg is not actor)
+        ),
+        encoded=EncodedValues(
+            variables,
+            encode_messages(cell.message for cell in move.copies if isinstance(cell, Envelope)),
+            encode_fields(name_arguments(step.kind, step.name, step.source, step.args)),
+            tuple(map(encode_value, move.chosen)),
+        ),
+    )
+
+
+def _find_unsent(steps: list[Step]) -> Counter[TraceMessage]:
+    """Return the messages that the steps remove without having sent them."""
+    available, unsent = Counter[TraceMessage](), Counter[TraceMessage]()
+    for step in steps:
+        unsent += Counter(step.removed) - available
+        available = available - Counter(step.removed) + Counter(step.sent)
+    return unsent
+
+
+def _list_initial_messages(model: Model, start: dict[str, str]) -> Iterator[TraceMessage]:
+    """Yield the messages that set-up sends in every initial state with these variables."""
+    candidates = [
+        Counter(map(describe_message, initial.sent))
+        for initial in model.layout.starts
+        if all(
+            start.get(str(place)) in (None, format_value(value)) for place, value in initial.values.items()
+        )
+    ]
+    common = candidates[0] if candidates else Counter()
+    for other in candidates:
+        common &= other
+    return common.elements() if NETWORK_KINDS[model.network].counts_copies else iter(common)

@@ -1,0 +1,223 @@
+"""Follows the logs of one run: finds their parameters and their order, and gives the verdict."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from dataclasses import replace
+from itertools import islice
+from pathlib import PurePath
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.notation.model import with_revision
+from dscheck.checker.notation.revisions import list_missing_properties
+from dscheck.common.account import Account, Doubt, Guess
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Budget
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.trace_validation.following.accounting import describe_hidden
+from dscheck.trace_validation.following.attempt import Attempt, find_unlogged_cause, search_fully
+from dscheck.trace_validation.following.conclusion import Report, describe_interruption
+from dscheck.trace_validation.inputs.events import Restart, locate_error
+from dscheck.trace_validation.inputs.logs import Source
+from dscheck.trace_validation.inputs.time_stamps import SAMPLE_SIZE, find_time_field
+from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.request import Request
+from dscheck.trace_validation.result import Validation
+from dscheck.trace_validation.semantics.matching import quote
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.trace_validation.following.search import DeadEnd
+
+_EARLY_LINES: Final = 200
+_MAX_RESTARTS: Final = 100
+_ROTATION: Final = re.compile(r"(?<=\.)(\w++)(?:\.[0-9]++)?(?:\.gz)?$")
+"""The end of a name such as `node.log.2.gz`, with the suffix that it had before it was rotated."""
+
+
+def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
+    """Follow the logs, with the parameters that they ask for. Raises DscheckError."""
+    original, tried, scans_first = model.params, [model.params], False
+    while True:
+        try:
+            if scans_first:
+                _scan(Attempt(model, request, budget))
+            result = _follow_with(model, request, budget)
+        except Restart as restart:
+            try:
+                if restart.revision is not None:
+                    model, request = _use_revision(model, request, restart.revision)
+                    continue
+                model = type(model)(**{**model.params, **restart.params})
+                if model.params in tried or len(tried) > _MAX_RESTARTS:
+                    raise LogError(f"the log asks for {quote(restart.params)}, but earlier for other values")
+            except DscheckError as error:
+                raise locate_error(DscheckError(str(error)), request.sources[0][0], restart.where) from error
+            tried.append(model.params)
+            scans_first = restart.where.line > _EARLY_LINES
+            continue
+        except KeyboardInterrupt as interrupt:  # between the searches, or in their set-up
+            result = describe_interruption(model, [name for name, _ in request.sources], interrupt)
+        guesses = tuple(
+            Guess(name, str(value)) for name, value in model.params.items() if value != original[name]
+        )
+        return replace(result, account=Account(guesses=guesses) + result.account, seconds=budget.elapsed())
+
+
+def _use_revision(model: Model, request: Request, revision: int) -> tuple[Model, Request]:
+    """Return the model in a former revision, and the request without the properties that it lacks."""
+    former = with_revision(model, revision)
+    missing = list_missing_properties(type(former))
+    return former, replace(request, properties=[name for name in request.properties if name not in missing])
+
+
+def _scan(attempt: Attempt) -> None:
+    """Apply only the mapping, which finds the next Restart sooner. Errors are reported by the search."""
+    with suppress(DscheckError):
+        for log in attempt.logs:
+            for _ in attempt.reader.read(log, name_file=len(attempt.logs) > 1):
+                pass
+
+
+def _follow_with(model: Model, request: Request, budget: Budget) -> Validation:
+    if request.order_by:
+        request = replace(request, time_field=request.order_by, follows_time=True)
+    if request.order_by is not None or len(request.sources) == 1:
+        return _conclude(search_fully(model, request, budget), Account(), budget)
+    attempt, remarks = _search_in_likely_order(model, request, budget)
+    if attempt.was_interrupted or (attempt.search and attempt.search.has_clocks):
+        return _conclude(attempt, remarks, budget)
+    runs = _group_into_runs(request)
+    if len(runs) > 1 and (node := _find_common_actor(attempt, runs, budget)):
+        return _conclude_for_possible_runs(attempt, remarks, node, runs, budget)
+    return _conclude(attempt, remarks, budget)
+
+
+def _conclude(attempt: Attempt, remarks: Account, budget: Budget) -> Validation:
+    report, search = Report(attempt, remarks), attempt.search
+    if search and search.goals:
+        return report.describe_fit(search)
+    if attempt.stop:
+        return report.describe_undecided(attempt.stop, report.advise())
+    assert search is not None
+    assert search.dead_end, "an exhausted search has met a dead end"
+    if search.needs_more_hidden:
+        stop = f"no run with {describe_hidden(attempt)} gets further, but one with more may"
+        return report.describe_undecided(
+            stop, [f"{format_option('max_hidden')} allows more", *report.advise()]
+        )
+    if absent := _find_absent_node(attempt, search.dead_end):
+        stop = f"its vector clock counts events of {absent}, but the log has no step of that node"
+        return report.describe_undecided(stop, [f"add the log of {absent}"])
+    if unlogged := find_unlogged_cause(attempt, budget):
+        noun = "receipts" if unlogged == "receive" else "lost messages"
+        advice = f"log them, or let the search guess them with {format_option('hidden', unlogged)}"
+        return report.describe_undecided(
+            f"the log shows no {noun}, and some could explain this line", [advice]
+        )
+    return report.describe_mismatch(search.dead_end)
+
+
+def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
+    """Return a node whose events precede the failing one by its vector clock, but are in no log."""
+    hosts, nodes = attempt.reader.hosts, attempt.interpreter.variables.nodes
+    actors = hosts or attempt.reader.files_by_actor.keys()
+    if not (dead_end.event and dead_end.event.clock and actors) or attempt.request.hidden is not None:
+        return ""
+    cited = (str(name) for name, count in dead_end.event.clock.items() if count > 0)
+    return next((name for name in cited if (hosts or name in nodes) and name not in actors), "")
+
+
+# -- time stamps that no option names
+
+
+def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> tuple[Attempt, Account]:
+    """Search in the order of the time stamps, if there are any. That only another order fits is a doubt."""
+    field = _find_time_field(Attempt(model, request, budget))
+    if not field:
+        return search_fully(model, request, budget), Account()
+    request = replace(request, time_field=field)
+    timed = search_fully(model, replace(request, follows_time=True), budget)
+    if timed.fits or timed.was_interrupted:
+        return timed, Account()
+    failure = Report(timed, Account()).describe_obstacle()
+    remedy = (
+        f"if the clocks of the logs agree, use {format_option('order_by', field)}; "
+        f"if they do not, {format_option('order_by', 'none')}"
+    )
+    attempt = search_fully(model, request, budget)
+    doubt = Doubt(f"in the order of the field {field}, {failure}", remedy)
+    return attempt, Account(warnings=(doubt.reason,)) if attempt.is_refuted else Account(untested=(doubt,))
+
+
+def _find_time_field(attempt: Attempt) -> str:
+    samples: list[list[Any]] = [[] for _ in attempt.logs]
+    for log, records in zip(attempt.logs, samples, strict=True):
+        with suppress(DscheckError):  # the search reports it, if it gets that far
+            records += (record for _, record in islice(log.read(), SAMPLE_SIZE))
+    return find_time_field(samples, attempt.interpreter.list_names())
+
+
+# -- logs that may be separate runs
+
+
+def _group_into_runs(request: Request) -> dict[str, list[tuple[str, Source]]]:
+    """Return the logs of each run, supposing that there are several: by folder, or else by file."""
+    by_folder: dict[str, list[tuple[str, Source]]] = {}
+    by_file: dict[str, list[tuple[str, Source]]] = {}
+    for name, source in request.sources:
+        by_folder.setdefault(str(PurePath(name).parent), []).append((name, source))
+        by_file.setdefault(_ROTATION.sub(r"\1", name), []).append((name, source))
+    return by_folder if len(by_folder) > 1 else by_file
+
+
+def _find_common_actor(attempt: Attempt, runs: dict[str, list[tuple[str, Source]]], budget: Budget) -> str:
+    """Return a node that takes steps in each of the supposed runs."""
+    if not attempt.fits:
+        with suppress(Restart):
+            _scan(attempt := Attempt(attempt.model, attempt.request, budget))
+    for node, files in attempt.reader.files_by_actor.items():
+        if all(any(name in files for name, _ in sources) for sources in runs.values()):
+            return node
+    return ""
+
+
+def _conclude_for_possible_runs(
+    attempt: Attempt, remarks: Account, node: str, runs: dict[str, list[tuple[str, Source]]], budget: Budget
+) -> Validation:
+    """Give a verdict on logs as one run only if they have the same one as separate runs."""
+    request = replace(attempt.request, time_field="", follows_time=False, tries_all_orders=False)
+    request = replace(request, counts_copies=False, sends_are_inline=False, keep_run=False, until=None)
+    verdicts = {
+        name: _follow_alone(attempt.model, replace(request, sources=sources), budget)
+        for name, sources in runs.items()
+    }
+    suspicion = f"{node} takes steps in every log, so they may be separate runs"
+    remedy = f"if they are, use {format_option('separate', 'True')}"
+    if not attempt.fits:
+        result = _conclude(attempt, remarks, budget)
+        if result.verdict is Verdict.VIOLATED and Verdict.VIOLATED not in verdicts.values():
+            remedy += f"; if they are one run, {format_option('order_by', 'none')}"
+            stop = f"{suspicion}, and none of them is refuted alone"
+            return Report(attempt, remarks).describe_undecided(stop, [remedy])
+        return replace(result, reasons=(*result.reasons, f"{suspicion}; {remedy}"))
+    if failing := [name for name, verdict in verdicts.items() if verdict is not Verdict.HOLDS]:
+        suspicion += f", and {failing[0]} does not fit alone"
+        if not attempt.request.follows_time:
+            remedy += f"; if they are one run, {format_option('order_by', 'none')}"
+            remarks += Account(untested=(Doubt(suspicion, remedy),))
+        else:
+            remarks += Account(warnings=(f"{suspicion}; {remedy}",))
+    return _conclude(attempt, remarks, budget)
+
+
+def _follow_alone(model: Model, request: Request, budget: Budget) -> Verdict:
+    try:
+        result = follow_logs(model, replace(request, allow_vacuous=True, strict=False), budget)
+    except DscheckError:  # a mapping may rely on the notes from another log
+        return Verdict.VIOLATED
+    if result.was_interrupted:
+        raise KeyboardInterrupt(*result.reasons[:1])
+    return result.verdict

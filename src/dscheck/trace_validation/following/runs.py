@@ -1,0 +1,183 @@
+"""Logs that hold several runs: splitting them, and combining the results."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.common.spelling import suggest
+from dscheck.common.verdict import Verdict
+from dscheck.trace_validation.following.accounting import COVERAGE_REASONS, list_uncovered
+from dscheck.trace_validation.following.attempt import describe_interrupt
+from dscheck.trace_validation.following.conclusion import describe_interruption
+from dscheck.trace_validation.following.follower import follow_logs
+from dscheck.trace_validation.inputs.logs import Excerpt, open_log
+from dscheck.trace_validation.inputs.time_stamps import get_path, iter_paths
+from dscheck.trace_validation.request import Request
+from dscheck.trace_validation.result import Validation
+from dscheck.trace_validation.semantics.liberties import LIBERTIES_PREFIX, Liberty, describe_liberties
+from dscheck.trace_validation.semantics.matching import abridge
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.common.limits import Budget
+
+_SEVERITY: Final = {Verdict.HOLDS: 0, Verdict.UNDECIDED: 1, Verdict.VIOLATED: 2}
+_MAX_REMARKS: Final = 6
+
+
+def follow_runs(
+    model: Model, request: Request, budget: Budget, groups: Mapping[str, Sequence[str]] | None
+) -> Validation:
+    """Follow each group of logs, or all as one group, and in it each value of the field `each`."""
+    sources, reading = dict(request.sources), Account()
+    requests: dict[str, Request] = {}
+    results: list[Validation] = []
+    stop = ""
+    try:
+        for group, names in (groups or {"": list(sources)}).items():
+            whole = replace(request, sources=[(name, sources[name]) for name in names])
+            parts, account = _split_by_field(whole) if request.each else ({"": whole}, Account())
+            requests |= {", ".join(filter(None, (group, part))): one for part, one in parts.items()}
+            reading += account
+        for name, one in requests.items():
+            started = budget.elapsed()
+            result = follow_logs(model, one, budget)
+            results.append(replace(result, run=name, seconds=result.seconds - started))
+            if stop := result.reasons[0] if result.was_interrupted else budget.exhausted_reason:
+                break
+    except KeyboardInterrupt as interrupt:
+        if not results:
+            return describe_interruption(model, list(sources), interrupt)
+        stop = describe_interrupt(interrupt)
+    return replace(_combine_runs(results, len(requests), reading, stop), seconds=budget.elapsed())
+
+
+def _split_by_field(request: Request) -> tuple[dict[str, Request], Account]:
+    """Return the request for each value of the field `each`, by the run's name, and the account of reading.
+
+    A record without the field is a part of every run.
+    """
+    field, account = request.each, Account()
+    by_value: dict[str, dict[str, list[tuple[int, Any]]]] = {}
+    shared: dict[str, list[tuple[int, Any]]] = {}
+    line_counts = {}
+    for name, source in request.sources:
+        log, shared[name] = open_log(name, source, request.read_options), []
+        for line, record in log.read():
+            if (value := get_path(record, field)) is None:
+                shared[name].append((line, record))
+            else:
+                by_value.setdefault(str(value), {}).setdefault(name, []).append((line, record))
+        account, line_counts[name] = account + log.account, log.count_lines()
+    if not by_value:
+        known = {
+            path: None for records in shared.values() for _, one in records[:10] for path in iter_paths(one)
+        }
+        problem = f"{format_option('each')}: no record has a field {abridge(field)}."
+        raise DscheckError(f"{problem} {suggest(field, known)}" if known else problem)
+    requests = {}
+    for value, by_log in by_value.items():
+        merged = {
+            name: sorted([*by_log.get(name, ()), *shared[name]], key=lambda pair: pair[0]) for name in shared
+        }
+        sources = [(name, Excerpt(records, line_counts[name])) for name, records in merged.items() if records]
+        requests[f"{field}={value}"] = replace(request, sources=sources)
+    return requests, account
+
+
+def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop: str) -> Validation:
+    """Return the result of `count` runs, of which `stop` has cut the rest short.
+
+    Its place, reasons and trace are those of the first run that does not fit, or else is undecided.
+    """
+    worst = max(runs, key=lambda run: _SEVERITY[run.verdict])
+    fitting = sum(run.verdict is Verdict.HOLDS for run in runs)
+    violated = sum(run.verdict is Verdict.VIOLATED for run in runs)
+    coverage: dict[str, dict[str, bool]] = {}
+    liberties = Counter[str]()
+    for run in runs:
+        liberties.update(run.liberties)
+        for kind, parts in run.coverage.items():
+            summed = coverage.setdefault(kind, {})
+            summed |= {name: is_covered or summed.get(name, False) for name, is_covered in parts.items()}
+    doubts = () if worst.verdict is Verdict.VIOLATED else worst.account.untested
+    events = sum(run.events for run in runs)
+    account = reading + Account(
+        guesses=tuple(dict.fromkeys(guess for run in runs for guess in run.account.guesses)),
+        left_out=(*_merge_omissions(runs), *list_uncovered(coverage)),
+        exercised=(
+            Exercise("run", len(runs)),
+            Exercise("event", events),
+            *(one for one in worst.account.exercised if one.unit != "event"),
+        ),
+        assumptions=_merge_assumptions(runs, liberties),
+        untested=tuple(Doubt(f"{worst.run}: {one.reason}", one.remedy) for one in doubts),
+        warnings=_limit([f"{run.run}: {text}" for run in runs for text in run.account.warnings]),
+        allow_vacuous=worst.account.allow_vacuous,
+        strict=worst.account.strict,
+    )
+    verdict = account.verdict(complete=fitting == count)
+    undecided = count - fitting - violated
+    if violated:
+        verdict, verb = Verdict.VIOLATED, "does" if violated == 1 else "do"
+        headline = f"{violated:,} of {plural(count, 'run')} {verb} not fit {worst.model}"
+    elif undecided:
+        headline = f"{undecided:,} of {plural(count, 'run')} {'is' if undecided == 1 else 'are'} undecided"
+    elif verdict is Verdict.HOLDS:
+        headline = (
+            f"all {count:,} runs fit {worst.model}" if count > 1 else f"the only run fits {worst.model}"
+        )
+    else:
+        headline = f"the runs are undecided, because {account.obstacle}"
+    unstarted = [f"{plural(count - len(runs), 'run')} not started: {stop}"] if len(runs) < count else []
+    return replace(
+        worst,
+        verdict=verdict,
+        headline=headline,
+        logs=tuple(dict.fromkeys(name for run in runs for name in run.logs)),
+        reasons=(*unstarted, *([] if worst else [worst.describe_run(), *worst.reasons])),
+        events=events,
+        account=account,
+        liberties=dict(liberties),
+        coverage=coverage,
+        was_interrupted=len(runs) < count or runs[-1].was_interrupted,
+        run=None,
+        runs=tuple(runs),
+    )
+
+
+def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:
+    """Yield what the runs left out, apart from coverage. The same kind of line or record is added up."""
+    merged: dict[tuple[str, str], Omission] = {}
+    for omission in (one for run in runs for one in run.account.left_out):
+        if omission.reason in COVERAGE_REASONS.values():
+            continue
+        amount, _, noun = omission.what.partition(" ")
+        if amount != f"{omission.count:,}" or " " in noun:
+            merged[omission.what, omission.reason] = omission
+            continue
+        noun = noun.removesuffix("s")
+        earlier = merged.get((noun, omission.reason))
+        total = omission.count + (earlier.count if earlier else 0)
+        merged[noun, omission.reason] = replace(omission, what=plural(total, noun), count=total)
+    yield from merged.values()
+
+
+def _merge_assumptions(runs: Sequence[Validation], liberties: Counter[str]) -> tuple[str, ...]:
+    texts = (text for run in runs for text in run.account.assumptions)
+    others = _limit([text for text in dict.fromkeys(texts) if not text.startswith(LIBERTIES_PREFIX)])
+    totals = {(Liberty[name.upper()], ""): count for name, count in liberties.items() if count}
+    return (*others, describe_liberties(totals)) if totals else others
+
+
+def _limit(texts: Sequence[str]) -> tuple[str, ...]:
+    if len(texts) <= _MAX_REMARKS:
+        return tuple(texts)
+    return (*texts[:_MAX_REMARKS], f"and {len(texts) - _MAX_REMARKS:,} more in the results of the runs")

@@ -1,0 +1,363 @@
+"""Beam stack search for a run of the model through all events of a log.
+
+A few states go through the log together, and merge when they become equal. Further alternatives (more states,
+hidden steps, other orders) wait on a stack, and are tried when all current states have failed. So a log that
+determines its states is streamed, a witness is found early, and a refutation is exhaustive.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from dscheck.trace_validation.following.ties import Ties
+from dscheck.trace_validation.inputs.events import Event
+from dscheck.trace_validation.inputs.streams import Stream, get_clock_sum, get_time, is_before
+from dscheck.trace_validation.semantics.execution import Execution
+from dscheck.trace_validation.semantics.liberties import Liberty, add_liberty
+from dscheck.trace_validation.semantics.mismatch import Mismatch
+from dscheck.trace_validation.semantics.sends import list_unshown
+from dscheck.trace_validation.semantics.state import Cells, Location, State, is_variable
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.messages import Message
+    from dscheck.trace_validation.request import Request
+    from dscheck.trace_validation.semantics.interpreter import Interpreter
+
+_BEAM_WIDTH: Final = 32
+_MAX_DIAGNOSES: Final = 10
+"""The number of dead ends at one line whose reasons are compared."""
+KEPT_MOVES: Final = 20
+_CUT_INTERVAL: Final = 64
+"""Old events and moves are freed after this many events."""
+
+Position = tuple[int, ...]
+"""The number of consumed events of each stream."""
+
+
+class _Option(NamedTuple):
+    position: Position
+    states: list[State]
+    is_last: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Snapshot:
+    """A state that does not depend on the base."""
+
+    variables: Cells
+    state: State
+    in_flight: Sequence[Message] = ()
+    """Only for the goals of a partial search."""
+    unshown: Sequence[Message] = ()
+    """The messages of the nodes' last steps that the log has not shown."""
+
+
+@dataclass(frozen=True, slots=True)
+class DeadEnd:
+    """An event that no reading could explain."""
+
+    progress: int
+    event: Event | None
+    """None if the initial states fail."""
+    mismatch: Mismatch
+    snapshot: Snapshot
+
+
+class Search:
+    """One search. The attributes describe how far it got, also if an exception stopped it."""
+
+    def __init__(
+        self,
+        interpreter: Interpreter,
+        streams: Sequence[Stream],
+        request: Request,
+        *,
+        has_clocks: bool,
+    ) -> None:
+        hidden, tries_all_orders = request.hidden or (), request.tries_all_orders
+        self._interpreter, self._base = interpreter, interpreter.context.base
+        self._streams, self.has_clocks, self._tries_all_orders = streams, has_clocks, tries_all_orders
+        self._hidden, self._max_hidden = hidden, request.max_hidden if hidden else 0
+        self._keeps_run, self._last_event = request.keep_run, request.last_event
+        self._follows_time = request.follows_time
+        self._is_partial = request.until is not None
+        """Whether to find all states at the end of the first stream, instead of one at the end of all."""
+        self._width = 1 if hidden or tries_all_orders else _BEAM_WIDTH
+        self._is_linear = len(streams) == 1 and not hidden
+        self._stack: list[tuple[Iterator[_Option], int]] = []
+        self._visited: set[tuple[Position, int]] = set()
+        self._stream_of: dict[Any, int] = {}
+        self._current_stream = self._diagnoses = 0
+        self.goals: list[Snapshot] = []
+        self.furthest = 0
+        """The largest number of events that some run explains."""
+        self.where = Location("", 0)
+        """The event that is being applied."""
+        self.frontier_event: Event | None = None
+        """An event that follows such a run."""
+        self.dead_end: DeadEnd | None = None
+        self.order_matters = len(streams) > 1 and bool(hidden)
+        """Whether another order of the streams' events could give other states."""
+        self.uncertain: Counter[Any] = Counter()
+        """How often each variable differed between alternative states."""
+        self.hidden_tried: Counter[str] = Counter()
+        self.needs_more_hidden = False
+        """Whether the limit on hidden steps kept the search from some state."""
+        self.ties = Ties(interpreter)
+
+    def run(self) -> None:
+        """Search until a goal is found, or all goals of a partial search, or nothing is left."""
+        options = self._start()
+        while True:
+            while (option := next(options, None)) is None:
+                if not self._stack:
+                    return
+                options, mark = self._stack.pop()
+                self._base.undo(mark)
+            position, states, is_last = option
+            if not is_last:
+                self._stack.append((options, self._base.mark()))
+            self._advance(position, states)
+            if self._is_linear and not self._stack and position[0] == self.furthest:
+                position, states = self._follow_stream(position[0], states)
+            if self.furthest == self._last_event:
+                return
+            heads = [stream.get(index) for stream, index in zip(self._streams, position, strict=True)]
+            if any(heads[:1] if self._is_partial else heads):
+                options = self._list_options(position, states, heads)
+                continue
+            self.goals += (self._take_snapshot(state, with_messages=self._is_partial) for state in states)
+            if not self._is_partial:
+                return
+            options = iter(())
+
+    def _follow_stream(self, index: int, states: list[State]) -> tuple[Position, list[State]]:
+        """Apply events while their successors fit in one beam: the fast path of `run`."""
+        [stream] = self._streams
+        while index != self._last_event and (event := stream.get(index)):
+            self.frontier_event = event
+            successors = self._apply_without_repeats(states, event)
+            if self._interpreter.has_deferred_repeats or not 0 < len(successors) <= self._width:
+                break
+            index, states = index + 1, successors
+            self._advance((index,), states)
+        return (index,), states
+
+    def _start(self) -> Iterator[_Option]:
+        interpreter, position = self._interpreter, (0,) * len(self._streams)
+        interpreter.mismatches = []
+        states = interpreter.list_initial_states()
+        mismatches, interpreter.mismatches = interpreter.mismatches, None
+        if not states:
+            self._note_dead_end(0, None, mismatches[0])
+        return self._split(position, states, is_last=True)
+
+    def _advance(self, position: Position, states: list[State]) -> None:
+        """Make the states current, and free what no alternative needs."""
+        progress = sum(position)
+        if progress > self.furthest:
+            self.furthest, self._diagnoses = progress, 0
+        if self._stack or progress < self.furthest:
+            self._base.absorb(states)
+            return
+        self._base.forget()
+        self._visited.clear()
+        absorbed = self._base.absorb(states)
+        if len(states) == 1:
+            self._interpreter.context.network.release(self._base.cells, absorbed)
+        if progress % _CUT_INTERVAL == 0:
+            for stream, index in zip(self._streams, position, strict=True):
+                stream.trim(index)
+            for state in states if not self._keeps_run else ():
+                if state.path:
+                    state.path.cut(KEPT_MOVES)
+
+    # -- successors
+
+    def _list_options(
+        self, position: Position, states: list[State], heads: Sequence[Event | None]
+    ) -> Iterator[_Option]:
+        """Yield the successors, those with the fewest hidden steps first."""
+        enabled = self._list_enabled(heads)
+        if sum(position) == self.furthest:
+            self.frontier_event = enabled[0][1]
+        if self._is_linear and self._interpreter.context.network.may_duplicate:
+            successors = self._apply_without_repeats(states, enabled[0][1])
+            if self._interpreter.has_deferred_repeats:
+                yield from self._split((position[0] + 1,), successors, is_last=False)
+        layer, seen, is_dead_end = states, set[int](), True
+        for level in range(self._max_hidden + 1):
+            if level:
+                layer = self._take_hidden_steps(layer, seen, enabled[0][1].where)
+            if not layer:
+                break
+            if self._hidden and level == self._max_hidden and not self.needs_more_hidden:
+                self.needs_more_hidden = self._has_new_successor(layer, seen, enabled[0][1].where)
+            for index, successors in self._apply_events(layer, enabled):
+                is_dead_end, self._current_stream = False, index
+                if len(enabled) > 1:
+                    self._count_order(successors, heads[index], enabled)
+                after = (*position[:index], position[index] + 1, *position[index + 1 :])
+                is_last = level == self._max_hidden and (
+                    not self._tries_all_orders or index == enabled[-1][0]
+                )
+                yield from self._split(after, successors, is_last=is_last)
+        if is_dead_end and sum(position) == self.furthest and self._diagnoses < _MAX_DIAGNOSES:
+            self._diagnoses += 1
+            self._diagnose(sum(position), states, enabled)
+
+    def _list_enabled(self, heads: Sequence[Event | None]) -> list[tuple[int, Event]]:
+        """Return the events that may come next, the most promising first."""
+        events = [(index, head) for index, head in enumerate(heads) if head]
+        if len(events) == 1:
+            return events
+        if self.has_clocks:
+            events.sort(key=lambda pair: get_clock_sum(pair[1]))
+            events = [
+                (index, event)
+                for count, (index, event) in enumerate(events)
+                if not any(is_before(earlier, event) for _, earlier in events[:count])
+            ]
+        else:
+            events.sort(key=lambda pair: pair[0] != self._current_stream)
+        if self._follows_time:
+            earliest = min(get_time(event) for _, event in events)
+            return [pair for pair in events if get_time(pair[1]) == earliest]
+        return events
+
+    def _count_order(
+        self, states: list[State], taken: Event | None, enabled: list[tuple[int, Event]]
+    ) -> None:
+        """Count an event that was taken while others could have come next."""
+        assert taken is not None
+        others = [get_time(event) for _, event in enabled if event is not taken]
+        if min(others) > get_time(taken):
+            return
+        kind = Liberty.REORDERED_EVENTS if min(others) < get_time(taken) else Liberty.INTERLEAVED_EVENTS
+        for state in states:
+            state.liberties = add_liberty(state.liberties, kind)
+
+    def _apply_events(
+        self, states: list[State], enabled: Sequence[tuple[int, Event]]
+    ) -> Iterator[tuple[int, list[State]]]:
+        """Yield the successors by the first event that has some, or by each if all orders are tried."""
+        if len(self._streams) == 1 or self._tries_all_orders:
+            yield from ((index, found) for index, event in enabled if (found := self._apply(states, event)))
+            return
+        interpreter, fallback = self._interpreter, None
+        for index, event in enabled:
+            interpreter.touched = touched = set[Any]()
+            interpreter.lacked_message = interpreter.had_open_receipt = False
+            successors = self._apply(states, event)
+            interpreter.touched = None
+            self.order_matters |= not self._is_local(index, touched)
+            if successors and interpreter.lacked_message and not self.has_clocks:
+                fallback = fallback or (index, successors)  # its message may still be sent
+            elif successors:
+                yield index, successors
+                return
+        if fallback:
+            self.order_matters = True
+            yield fallback
+
+    def _is_local(self, stream: int, owners: set[Any]) -> bool:
+        """Return whether the event just applied commutes with the events of all other streams."""
+        context = self._interpreter.context
+        if len(owners) > 1 or None in owners or context.model in owners or context.network.has_merged:
+            return False
+        if self.has_clocks:
+            return True
+        is_own = all(self._stream_of.setdefault(owner, stream) == stream for owner in owners)
+        return is_own and not self._interpreter.had_open_receipt
+
+    def _apply(self, states: Iterable[State], event: Event) -> list[State]:
+        self.where = where = event.where
+        apply = self._interpreter.apply
+        found = [after for state in states for one in event.readings for after in apply(state, one, where)]
+        if event.ignored:
+            self.ties.observe(event, found)
+        if len(event.readings) > 1:
+            for state in found:
+                state.liberties = add_liberty(state.liberties, Liberty.CHOSEN_READINGS)
+        if len(found) > 1:
+            found = list({self._base.fingerprint(state.delta): state for state in reversed(found)}.values())[
+                ::-1
+            ]
+            self._note_differences(found)
+        return found
+
+    def _apply_without_repeats(self, states: Iterable[State], event: Event) -> list[State]:
+        """Apply an event; if it fits a message in flight, do not try to repeat an old one."""
+        interpreter = self._interpreter
+        interpreter.defers_repeats, interpreter.has_deferred_repeats = True, False
+        successors = self._apply(states, event)
+        interpreter.defers_repeats = False
+        return successors
+
+    def _take_hidden_steps(self, states: list[State], seen: set[int], where: Location) -> list[State]:
+        """Return the new states after one more hidden step."""
+        self.where, layer = where, []
+        seen.update(self._base.fingerprint(state.delta) for state in states)
+        for state in states:
+            for after in self._interpreter.apply_hidden(state, self._hidden, where):
+                if (fingerprint := self._base.fingerprint(after.delta)) not in seen:
+                    seen.add(fingerprint)
+                    layer.append(after)
+                    if after.path and after.path.move.step:
+                        self.hidden_tried[after.path.move.step.name] += 1
+        return layer
+
+    def _has_new_successor(self, states: list[State], seen: set[int], where: Location) -> bool:
+        """Return whether one more hidden step would lead to a state that was not seen."""
+        known = seen | {self._base.fingerprint(state.delta) for state in states}
+        apply_hidden = self._interpreter.apply_hidden
+        successors = (after for state in states for after in apply_hidden(state, self._hidden, where))
+        try:
+            return any(self._base.fingerprint(after.delta) not in known for after in successors)
+        except Exception:  # an error of the model beyond the limit is no part of this search
+            return True
+
+    def _split(self, position: Position, states: list[State], *, is_last: bool) -> Iterator[_Option]:
+        """Yield the states that were not visited yet, a beam at a time."""
+        for start in range(0, len(states), self._width):
+            beam = states[start : start + self._width]
+            is_final = is_last and start + self._width >= len(states)
+            if self._base.is_undoable or not is_final:
+                visits = {(position, self._base.fingerprint(state.delta)): state for state in beam}
+                beam = [state for visit, state in visits.items() if visit not in self._visited]
+                self._visited.update(visits)
+            if beam:
+                yield _Option(position, beam, is_final)
+
+    def _note_differences(self, states: Sequence[State]) -> None:
+        first, base = states[0], self._base
+        for other in states[1:_BEAM_WIDTH]:
+            cells = filter(is_variable, first.delta.keys() | other.delta.keys())
+            self.uncertain.update(cell for cell in cells if base.get(first, cell) != base.get(other, cell))
+
+    # -- dead ends
+
+    def _diagnose(self, progress: int, states: list[State], enabled: Sequence[tuple[int, Event]]) -> None:
+        """Apply the events again to learn why they fail, and keep the reading that got furthest."""
+        for _, event in enabled:
+            self._interpreter.mismatches = mismatches = list[Mismatch]()
+            self._apply(states, event)
+            self._interpreter.mismatches = None
+            if mismatches:
+                self._note_dead_end(progress, event, max(mismatches, key=lambda one: one.rank))
+
+    def _note_dead_end(self, progress: int, event: Event | None, mismatch: Mismatch) -> None:
+        best = self.dead_end
+        if best is None or (progress, mismatch.rank) > (best.progress, best.mismatch.rank):
+            assert mismatch.state is not None
+            self.dead_end = DeadEnd(progress, event, mismatch, self._take_snapshot(mismatch.state))
+
+    def _take_snapshot(self, state: State, *, with_messages: bool = False) -> Snapshot:
+        context = self._interpreter.context
+        view = Execution(context, state.delta)
+        messages = context.network.list_in_flight(view) if with_messages else ()
+        unshown = list_unshown(context, state.delta, (None, *context.model.layout.nodes))
+        return Snapshot({cell: view.get(cell) for cell in context.variable_cells}, state, messages, unshown)

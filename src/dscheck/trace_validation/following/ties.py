@@ -1,0 +1,280 @@
+"""Finds the fields that the default mapping ignored, but whose values are those of a part of the model.
+
+Such a field would have removed a guess, or been compared with a variable, if it had the model's name. Only
+the first records of each kind are examined.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, fields
+from itertools import pairwise, takewhile
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.parameters import FaultBudget
+from dscheck.checker.notation.values import key
+from dscheck.checker.notation.variables import variables_of
+from dscheck.trace_validation.inputs.line_records import Prefix
+from dscheck.trace_validation.inputs.time_stamps import is_time_stamp
+from dscheck.trace_validation.readings import LogError, Reading
+from dscheck.trace_validation.semantics.liberties import list_guessed_parameters
+from dscheck.trace_validation.semantics.matching import matches
+from dscheck.trace_validation.semantics.steps import get_actor, list_arguments
+
+if TYPE_CHECKING:
+    from dscheck.trace_validation.inputs.events import Event
+    from dscheck.trace_validation.semantics.interpreter import Interpreter
+    from dscheck.trace_validation.semantics.state import Location, State
+
+_RECORDS_PER_KIND: Final = 40
+_MAX_FIELDS: Final = 40
+_MAX_STATES: Final = 64
+_MIN_AGREEMENT: Final = 0.8
+_MIN_RECORDS: Final = 4
+_MIN_UNUSUAL: Final = 3
+"""Numbers and flags can agree by accident in fewer unusual values."""
+_MIN_EARLY_CHANGES: Final = 5
+"""After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
+_NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
+_INTEGER: Final = re.compile(r"-?[0-9]{1,18}")
+_WORD: Final = re.compile(r"[\w-]++")
+_PAIR: Final = re.compile(r'\b(\w++)="?([\w.-]++)')
+_MAX_DEPTH: Final = 4
+
+
+class _Part(NamedTuple):
+    """A variable, choice or message field after one step."""
+
+    name: str
+    value: Any
+    owner: str = ""
+    has_changed: bool = False
+
+
+@dataclass(slots=True)
+class _Sighting:
+    """The value of an ignored field in one record, and the parts of the model that may have that value."""
+
+    value: Any
+    step: str
+    is_redundant: bool
+    """Whether the record has the same value as its node or as an argument."""
+    arguments: set[str]
+    """The arguments that the record leaves open, and that can have the value."""
+    parts: dict[str, bool] = field(default_factory=dict)
+    """For each variable, choice and message field that the record does not show: whether it has the value."""
+    examples: dict[str, _Part] = field(default_factory=dict)
+    """Those parts in the first possible state."""
+
+
+class Ties:
+    """Compares the ignored fields of a log with the model."""
+
+    def __init__(self, interpreter: Interpreter) -> None:
+        self._interpreter = interpreter
+        self._sampled: Counter[tuple[Any, int]] = Counter()
+        self._sightings: defaultdict[str, dict[Location, _Sighting]] = defaultdict(dict)
+        self._domains: dict[tuple[str, str], list[Any]] = {}
+        self._parts_by_place: dict[Location, set[str]] = {}
+
+    def observe(self, event: Event, successors: Sequence[State]) -> None:
+        """Compare the ignored fields of an event with the states that it leads to."""
+        reading = event.readings[0]
+        kind = reading.action, len(event.ignored)
+        if not successors or self._sampled[kind] >= _RECORDS_PER_KIND:
+            return
+        self._sampled[kind] += 1
+        domains = dict(self._iter_open_arguments(reading))
+        parts = [part for state in successors[:_MAX_STATES] for part in self._iter_parts(event, state)]
+        given = reading.args.values() if isinstance(reading.args, Mapping) else reading.args
+        known = [reading.node, *given]
+        self._parts_by_place[event.where] = {part.name for part in parts}
+        nodes = {one.name for domain in domains.values() for one in domain if isinstance(one, Node)}
+        for name, value in _iter_values(event.ignored, nodes.difference(map(str, known))):
+            if name not in self._sightings and len(self._sightings) >= _MAX_FIELDS:
+                continue
+            arguments = {one for one, domain in domains.items() if _is_in_domain(value, domain)}
+            sighting = _Sighting(value, reading.action or "", value in known, arguments)
+            sighting = self._sightings[name].setdefault(event.where, sighting)
+            for part in parts:
+                sighting.parts[part.name] = sighting.parts.get(part.name) or _agrees(part.value, value)
+                sighting.examples.setdefault(part.name, part)
+
+    def find(self) -> dict[str, str]:
+        """Return the ignored fields that are tied to the model, each with the reason."""
+        tied = {}
+        for name, by_place in self._sightings.items():
+            sightings = [by_place[where] for where in sorted(by_place)]
+            if _is_counter(name, sightings) or _repeats_a_field(sightings):
+                continue
+            if argument := _find_argument(sightings):
+                tied[name] = f"its values fit the argument {argument}, which was guessed"
+            elif part := _find_part(sightings) or self._find_accompanied_variable(by_place):
+                tied[name] = f"its values follow {part}, which was not compared with it"
+        return tied
+
+    def _find_accompanied_variable(self, by_place: Mapping[Location, _Sighting]) -> str:
+        """Return a variable of nodes that a field stands for, although the field hardly changes.
+
+        The field is in just the records of those nodes, has each new value, and mostly agrees but not always.
+        """
+        others = [parts for where, parts in self._parts_by_place.items() if where not in by_place]
+        sightings = list(by_place.values())
+        for part in sightings[0].parts if others else ():
+            if any(part in parts for parts in others) or not all(part in one.parts for one in sightings):
+                continue
+            agreement = sum(one.parts[part] for one in sightings) / len(sightings)
+            at_changes = [one.parts[part] for one in sightings if one.examples[part].has_changed]
+            if _MIN_AGREEMENT <= agreement < 1 and len(at_changes) > 1 and all(at_changes):
+                return part
+        return ""
+
+    def _iter_open_arguments(self, reading: Reading) -> Iterator[tuple[str, list[Any]]]:
+        """Yield each argument of an action that a reading leaves to be guessed, with its possible values."""
+        steps, name = self._interpreter.steps, reading.action
+        if name is None or name not in steps.fixed or reading.receives is not None:
+            return
+        node = None if reading.node is None else self._interpreter.variables.get_node(reading.node)
+        candidates = steps.select(name, reading.args, node)
+        for index, parameter in list_guessed_parameters(steps.list_parameters(name), candidates).items():
+            if (name, parameter) not in self._domains:
+                values = {key(args[index]): args[index] for args in list_arguments(candidates)}
+                self._domains[name, parameter] = list(values.values())
+            yield f"{parameter} of {name}", self._domains[name, parameter]
+
+    def _iter_parts(self, event: Event, state: State) -> Iterator[_Part]:
+        """Yield each part of a step and its state that the record does not show."""
+        reading, variables = event.readings[0], self._interpreter.variables
+        move = state.path.move if state.path and state.path.move.where == event.where else None
+        node = None if reading.node is None else variables.get_node(reading.node)
+        if move and (step := move.step):
+            node = node or get_actor(step)
+            if not reading.choices:
+                yield from (_Part(f"a choice of {step.name}", value) for value in move.chosen)
+            if step.args and isinstance(message := step.args[-1], Message):
+                shown = reading.receives if isinstance(reading.receives, Mapping) else {}
+                for name in (one.name for one in fields(message) if one.name not in (*shown, "dst")):
+                    yield _Part(f"the field {name} of a message", getattr(message, name))
+        facts = {path.rpartition(".")[2] for path in reading.after or ()}
+        before = {**state.delta, **move.old} if move else state.delta
+        for owner in filter(None, (node, self._interpreter.context.model)):
+            for name, variable in variables_of(type(owner)).items():
+                if name not in facts and not isinstance(variable, FaultBudget):
+                    old, new = (variables.peek(owner, name, cells) for cells in (before, state.delta))
+                    yield _Part(f"the variable {name}", new, str(owner), has_changed=old != new)
+
+
+def _iter_values(ignored: Mapping[str, Any], nodes: set[str]) -> Iterator[tuple[str, Any]]:
+    """Yield the fields and the values inside them, the outer ones first."""
+    level = list(ignored.items())
+    for _ in range(_MAX_DEPTH):
+        yield from ((name, value) for name, value in level if type(value) is not Prefix)
+        level = [(f"{name}.{inner}", part) for name, value in level for inner, part in _split(value, nodes)]
+
+
+def _split(value: Any, nodes: set[str]) -> Iterator[tuple[Any, Any]]:
+    """Yield the items of an object or a short list; of a text, its `name=value` pairs and one of `nodes`."""
+    if isinstance(value, dict):
+        yield from value.items()
+    elif isinstance(value, list) and len(value) <= _MIN_RECORDS:
+        yield from enumerate(value)
+    elif type(value) is Prefix or (isinstance(value, str) and value not in nodes):
+        for name, text in _PAIR.findall(value):
+            yield name, int(text) if _INTEGER.fullmatch(text) else text
+        if node := next((word for word in _WORD.findall(value) if word in nodes), None):
+            yield "node", node
+
+
+def _agrees(actual: Any, logged: Any) -> bool:
+    with suppress(LogError, TypeError, AttributeError):  # an ignored field can hold anything
+        return not callable(logged) and matches(actual, logged)
+    return False
+
+
+def _is_in_domain(logged: Any, domain: Sequence[Any]) -> bool:
+    """Return whether a value is in a domain. A node may have another name with the same number."""
+    number = _NUMBER_AT_END.search(str(logged)) if type(logged) in (int, str) else None
+    return any(
+        _agrees(value, logged)
+        or (number and isinstance(value, Node) and _NUMBER_AT_END.findall(value.name) == [number[0]])
+        for value in domain
+    )
+
+
+def _is_counter(name: str, sightings: Sequence[_Sighting]) -> bool:
+    """Return whether a field counts the lines, or is their time stamp."""
+    values = [sighting.value for sighting in sightings]
+    if len(values) < 2 or not all(type(value) in (int, float) for value in values):
+        return False
+    rises = [later - earlier for earlier, later in pairwise(values)]
+    if is_time_stamp(name, values[0]):
+        return all(rise >= 0 for rise in rises) and any(rises)
+    return len(rises) > 1 and rises.count(1) >= _MIN_AGREEMENT * len(rises)
+
+
+def _repeats_a_field(sightings: Sequence[_Sighting]) -> bool:
+    return all(sighting.is_redundant for sighting in sightings) and _count_changes(sightings) > 0
+
+
+def _count_changes(sightings: Sequence[_Sighting]) -> int:
+    return sum(earlier.value != later.value for earlier, later in pairwise(sightings))
+
+
+def _find_argument(sightings: Sequence[_Sighting]) -> str:
+    """Return a guessed argument that can have the field's value in at least half the records of its step."""
+    records = Counter(sighting.step for sighting in sightings)
+    fits = Counter((sighting.step, one) for sighting in sightings for one in sorted(sighting.arguments))
+    is_common = len(sightings) >= _MIN_RECORDS and not isinstance(sightings[0].value, str)
+    if not _count_changes(sightings) and (is_common or not all(one.arguments for one in sightings)):
+        return ""  # a constant, such as the id of the process
+    return next((one for (step, one), count in fits.most_common() if 2 * count >= records[step]), "")
+
+
+def _find_part(sightings: Sequence[_Sighting]) -> str:
+    """Return a variable, choice or message field that changes together with the field."""
+    for part in dict.fromkeys(part for sighting in sightings for part in sighting.parts):
+        relevant = [sighting for sighting in sightings if part in sighting.parts]
+        early = list(takewhile(lambda sighting: sighting.parts[part], relevant))  # noqa: B023 - used at once
+        if _mostly_agrees(relevant, part) or _count_changes(early) >= _MIN_EARLY_CHANGES:
+            return part
+        if early and _changes_equally(relevant, part):
+            return part
+    return ""
+
+
+def _changes_equally(sightings: Sequence[_Sighting], part: str) -> bool:
+    """Return whether two numbers mostly change by the same amounts, as they do after a lost update."""
+    by_owner: defaultdict[str, list[tuple[int, int]]] = defaultdict(list)
+    for one in sightings:
+        example = one.examples[part]
+        if (
+            type(example.value) is int
+            and type(one.value) in (int, str)
+            and _INTEGER.fullmatch(str(one.value))
+        ):
+            by_owner[example.owner].append((int(one.value), example.value))
+    are_equal = [
+        logged - old_logged == actual - old_actual
+        for pairs in by_owner.values()
+        for (old_logged, old_actual), (logged, actual) in pairwise(pairs)
+        if (logged, actual) != (old_logged, old_actual)
+    ]
+    return sum(are_equal) >= max(_MIN_RECORDS, _MIN_AGREEMENT * len(are_equal))
+
+
+def _mostly_agrees(sightings: Sequence[_Sighting], part: str) -> bool:
+    """Return whether a part has a field's value in most records, also where that is not its usual value."""
+    agreeing = [one for one in sightings if one.parts[part]]
+    if len(agreeing) < max(_MIN_AGREEMENT * len(sightings), _MIN_RECORDS):
+        return False
+    [(usual, _)] = Counter(repr(one.value) for one in sightings).most_common(1)
+    unusual = [one.parts[part] for one in sightings if repr(one.value) != usual]
+    are_words = all(isinstance(one.value, str) and one.value.isalpha() for one in agreeing)
+    if are_words:  # a constant word counts only if the model's value is not constant too
+        return bool(unusual) or len(agreeing) < len(sightings)
+    return sum(unusual) >= max(_MIN_UNUSUAL, 2 * len(unusual) / 3)

@@ -1,0 +1,1 @@
+"""Reads logs as records, maps the records to readings, and orders them in streams."""

@@ -1,0 +1,250 @@
+"""The mapping for records that use the model's own names. docs/reference/mappings.md describes them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import fields
+from difflib import get_close_matches
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.variables import TableVariable, variables_of
+from dscheck.trace_validation.inputs.line_records import LineRecord, Prefix
+from dscheck.trace_validation.readings import LogError, Reading, Start
+from dscheck.trace_validation.semantics.matching import abridge, describe
+from dscheck.trace_validation.semantics.steps import describe_unknown_step, get_step_name
+
+if TYPE_CHECKING:
+    from dscheck.trace_validation.semantics.interpreter import Interpreter
+
+_ACTION_KEYS: Final = ("action", "event", "step", "name")
+_PARTS: Final = {
+    "args": (("args", "arguments"), (list, tuple, dict)),
+    "choices": (("choices", "chosen"), (list, tuple, dict)),
+    "receives": (("receives", "message", "msg"), (dict, list)),
+    "sends": (("sends", "sent"), (dict, list)),
+    "before": (("before",), (dict,)),
+    "after": (("after", "state", "vars", "variables"), (dict,)),
+    "clock": (("clock", "vc"), (dict,)),
+}
+"""For each field of a reading: the keys that give it, and the types that they must have."""
+_PART_KEYS: Final = frozenset(key for keys, _ in _PARTS.values() for key in keys)
+_VARIABLE: Final = re.compile(r"(?:len\()?(?:[^.\[\]]++\.)?(\w++)")
+_LOG_LEVELS: Final = frozenset({"trace", "debug", "info", "notice", "warn", "warning", "error"})
+_MIN_SIMILARITY: Final = 0.8
+_ADVICE: Final = "To read other records, write a mapping."
+
+
+def _merge(facts: Iterable[tuple[str, Any]]) -> dict[str, Any]:
+    merged: dict[str, Any] = {}
+    for path, value in facts:
+        if merged.setdefault(path, value) != value:
+            values = f"{describe(merged[path])} and {describe(value)}"
+            raise LogError(f"the record has two values of {abridge(path)}: {values}")
+    return merged
+
+
+def _remove_path(fields: dict[str, Any], path: str) -> None:
+    """Remove a field, or a nested one. The object around that is replaced by a copy, or removed if empty."""
+    outer, _, inner = path.partition(".")
+    if path in fields:
+        del fields[path]
+    elif isinstance(fields.get(outer), dict):
+        _remove_path(rest := dict(fields.pop(outer)), inner)
+        if rest:
+            fields[outer] = rest
+
+
+def _list_properties(cls: type) -> list[str]:
+    """Return the Python properties that a model's author has written."""
+    names = set(dir(cls)).difference(dir(Model), dir(Node))
+    return [name for name in names if isinstance(getattr(cls, name, None), property)]
+
+
+class DefaultMapping:
+    """Reads the records of one log."""
+
+    def __init__(self, interpreter: Interpreter, used_fields: Collection[str]) -> None:
+        """`used_fields` are those that options name. They are never listed as unused."""
+        self._used_fields = used_fields
+        self._model, self._steps = interpreter.context.model, interpreter.steps
+        self._nodes = interpreter.variables.nodes
+        owners = {type(owner) for owner in (self._model, *self._nodes.values())}
+        self._variables = {name: one for cls in owners for name, one in variables_of(cls).items()}
+        of_nodes = {name for node in self._nodes.values() for name in variables_of(type(node))}
+        self._shared_names = of_nodes.intersection(variables_of(type(self._model)))
+        self._properties = {name for cls in owners for name in _list_properties(cls)}
+        layout = self._model.layout
+        self._names = {
+            *self._variables,
+            "in_flight",
+            *["up"] * bool(layout.up),
+            *["partition"] * bool(layout.partition),
+        }
+        levels = [layout.default(place) for place in layout.places if place.name == "level"]
+        self._has_numeric_level = bool(levels) and all(type(level) is int for level in levels)
+        """Whether the model has a variable `level`, which is not the level of a log line."""
+        self.unused: dict[str, str] = {}
+        """The fields that were not understood, each with the reason why it may matter, if there is one."""
+        self.ignored: dict[str, Any] = {}
+        """Those of the current record, with their values."""
+
+    def __call__(self, record: Any) -> Reading | Start:
+        if not isinstance(record, Mapping):
+            raise LogError(f'the record is {describe(record)}, not an object such as {{"action": "timeout"}}')
+        rest, self.ignored = dict(record), {}
+        if isinstance(rest.get("params"), dict) and not any(key in rest for key in _ACTION_KEYS):
+            return Start(**rest["params"])
+        action = self._pop_action(rest) or self._find_action_in_prefix(record)
+        name = None if action is None else get_step_name(action)
+        parameters = self._steps.list_parameters(name) if name else []
+        named = {parameter: rest.pop(parameter) for parameter in parameters if parameter in rest}
+        parts = dict(self._pop_parts(rest))
+        if named:
+            parts["args"] = self._merge_arguments(str(name), parts.get("args", ()), named, rest)
+        if self._has_numeric_level and str(rest.get("level")).lower() in _LOG_LEVELS:
+            self.ignored["level"] = rest.pop("level")
+            self.unused.setdefault("level", "")
+        node = rest.pop("node", None)
+        if name in self._steps.handlers and name not in self._steps.fixed:
+            message = parts.get("receives", {})
+            parts["receives"] = {**self._pop_message_fields(str(name), rest, message), **message}
+        if "before" in parts:
+            parts["before"] = self._qualify_shared_names(dict(self._flatten(parts["before"])))
+        if rest or "after" in parts:
+            facts = _merge([*self._flatten(rest, is_state=False), *self._flatten(parts.get("after", {}))])
+            parts["after"] = self._qualify_shared_names(facts)
+        is_open = node is None and len(parts.get("args", ())) < len(parameters) and action == name
+        self._note_ignored(parameters, is_open=is_open, has_step=bool(action or parts.get("receives")))
+        if action is None and not any(parts.get(part) for part in ("receives", "sends", "before", "after")):
+            raise LogError(f'the record has no field "action", and no variable of {self._model}. {_ADVICE}')
+        if type(record) is LineRecord:
+            self.ignored.setdefault("prefix", Prefix(record.extras.get("prefix", "")))
+        return Reading(action, node=node, **parts)
+
+    def _merge_arguments(
+        self, step: str, listed: Any, named: dict[str, Any], rest: dict[str, Any]
+    ) -> dict[str, Any]:
+        """Return the arguments by name. A field that contradicts `args` goes back, if it is a variable."""
+        given = self._steps.order_arguments(step, listed)
+        arguments = dict(zip(self._steps.list_parameters(step), given, strict=False))
+        for name, value in named.items():
+            other = arguments.get(name, ...)
+            if other is ... or other == value or str(other) == str(value):
+                arguments[name] = value
+            elif name in self._variables:
+                rest[name] = value
+            else:
+                values = f'{describe(other)} in "args", but {describe(value)} in "{name}"'
+                raise LogError(f"the argument {name} of {step} is {values}. {_ADVICE}")
+        return arguments
+
+    def _note_ignored(self, parameters: Sequence[str], *, is_open: bool, has_step: bool) -> None:
+        """Classify the ignored fields of a record. `is_open` means that it leaves an argument unknown."""
+        for path in self._used_fields:
+            _remove_path(self.ignored, path)
+        for field, value in self.ignored.items():
+            if not has_step and isinstance(value, str) and get_step_name(value) in self._steps.names:
+                problem = f'the record names the step {abridge(value)} in "{abridge(field)}"'
+                raise LogError(f'{problem}, not in "action". {_ADVICE}')
+            if field not in self.unused:
+                self.unused[field] = self._suspect_misspelling(field, value, parameters)
+            if self._has_variables(value):
+                self.unused[field] = "it has variables of the model"
+            elif is_open and isinstance(value, str) and value in self._nodes:
+                self.unused[field] = f"it names a node, but the step's parameters are {', '.join(parameters)}"
+
+    def _suspect_misspelling(self, field: str, value: Any, parameters: Sequence[str]) -> str:
+        parts = [part for part, (_, types) in _PARTS.items() if isinstance(value, types) or part == field]
+        known = {name.lower(): name for name in (*self._variables, *parameters, *parts, "action", "node")}
+        similar = get_close_matches(field.rpartition(".")[2].lower(), known, n=1, cutoff=_MIN_SIMILARITY)
+        return f"it looks like {known[similar[0]]}" if similar else ""
+
+    def _pop_action(self, rest: dict[str, Any]) -> str | None:
+        keys = [key for key in _ACTION_KEYS if isinstance(rest.get(key), str)]
+        for key in keys:
+            if get_step_name(rest[key]) in self._steps.names:
+                return str(rest.pop(key))
+        for key in keys:
+            if key not in self._variables:
+                raise LogError(f"{describe_unknown_step(self._model, rest[key])} {_ADVICE}")
+        if rest.get("action") is not None:
+            raise LogError(f"the action is {describe(rest['action'])}, which is not a name. {_ADVICE}")
+        return None
+
+    def _find_action_in_prefix(self, record: Mapping[str, Any]) -> str | None:
+        """Return the word before a JSON object if it is a step, as in `INFO enter {"client": "c1"}`."""
+        words = record.extras.get("prefix", "").split() if type(record) is LineRecord else ()
+        name = words[-1].rstrip(":") if words else None
+        return name if name in self._steps.names else None
+
+    def _pop_parts(self, rest: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+        present = _PART_KEYS.intersection(rest)
+        for part, (keys, types) in _PARTS.items() if present else ():
+            for key in filter(present.__contains__, keys):
+                value = rest.get(key)
+                is_variable = key in self._variables and not (part == "after" and self._has_variables(value))
+                if isinstance(value, types) and not is_variable:
+                    yield part, rest.pop(key)
+                    break
+                if key == part != "clock" and value is not None and not is_variable:
+                    raise LogError(f'"{key}" is {describe(value)}, but must be a {types[0].__name__}')
+
+    def _has_variables(self, value: Any) -> bool:
+        """Return whether a value is a state, and not the value of a variable that is called `state`."""
+        return isinstance(value, dict) and any(
+            self._is_variable(name) or (name in self._nodes and self._has_variables(part))
+            for name, part in value.items()
+        )
+
+    def _is_variable(self, path: str) -> bool:
+        match = _VARIABLE.match(str(path))
+        return match is not None and match[1] in self._names and match.string[match.end() :][:1] in "[)"
+
+    def _pop_message_fields(self, handler: str, rest: dict[str, Any], message: Any) -> dict[str, Any]:
+        classes = self._model._behaviour.list_received(handler)
+        names = {field.name for cls in classes for field in fields(cls)}
+        names -= {name for name in self._variables if name in message}  # so the one beside it is the variable
+        for name in sorted(names & rest.keys() & self._variables.keys()):
+            raise LogError(
+                f'{name} may be a field of the message or a variable; put it in "message" or "state"'
+            )
+        return {name: rest.pop(name) for name in sorted(names & rest.keys())}
+
+    def _flatten(
+        self, facts: Mapping[str, Any], prefix: str = "", *, is_state: bool = True
+    ) -> Iterator[tuple[str, Any]]:
+        """Yield the facts by path, also from `{"s1": {"term": 2}}` and `{"term": {"s1": 2}}`.
+
+        Python properties count only in a state, and not among the other fields of a record.
+        """
+        for name, value in facts.items():
+            if isinstance(value, dict) and name in self._nodes and not prefix:
+                yield from self._flatten(value, f"{name}.")
+            elif not (self._is_variable(name) or (is_state and name in self._properties)):
+                self.ignored[str(name)] = value
+            elif not prefix and self._is_by_node(name, value):
+                yield from ((f"{node}.{name}", part) for node, part in value.items())
+            else:
+                yield f"{prefix}{name}", value
+
+    def _qualify_shared_names(self, facts: dict[str, Any]) -> dict[str, Any]:
+        """Resolve names that the model and a node both have: beside `s1.x`, a plain `x` is the model's."""
+        for name in self._shared_names.intersection(facts):
+            if not any("." in path for path in facts):
+                raise LogError(
+                    f"{name} is a variable of the model and of nodes; write self.{name} or NODE.{name}"
+                )
+            facts[f"self.{name}"] = facts.pop(name)
+        return facts
+
+    def _is_by_node(self, name: str, value: Any) -> bool:
+        if not (isinstance(value, dict) and value and value.keys() <= self._nodes.keys()):
+            return False
+        if not (name in self._variables or name in self._properties) or hasattr(type(self._model), name):
+            return False
+        return not isinstance(self._variables.get(name), TableVariable) or all(
+            type(v) is dict for v in value.values()
+        )

@@ -1,0 +1,271 @@
+"""Events: the records of the logs with their readings."""
+
+from __future__ import annotations
+
+import re
+import sys
+import traceback
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from inspect import signature
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.revisions import find_needed_revision
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
+from dscheck.common.limits import raise_if_out_of_memory
+from dscheck.common.mappings import get_options
+from dscheck.common.option_names import format_option
+from dscheck.common.user_frames import last_user_frame
+from dscheck.trace_validation.inputs.default_mapping import DefaultMapping
+from dscheck.trace_validation.inputs.itf_states import ItfMapping, ItfState
+from dscheck.trace_validation.inputs.saved_trace import TraceRecord, read_trace_record
+from dscheck.trace_validation.inputs.shiviz import ShiVizRecord
+from dscheck.trace_validation.inputs.time_stamps import (
+    Descents,
+    Time,
+    get_first,
+    get_path,
+    have_different_units,
+    read_time,
+)
+from dscheck.trace_validation.readings import LogError, Reading, Start
+from dscheck.trace_validation.semantics.matching import describe, describe_record
+from dscheck.trace_validation.semantics.state import Location
+from dscheck.trace_validation.semantics.steps import get_step_name
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.trace_validation.inputs.logs import Log
+    from dscheck.trace_validation.request import Request
+    from dscheck.trace_validation.semantics.interpreter import Interpreter
+
+Clock = Mapping[Any, int]
+_MAX_ERROR_WIDTH: Final = 1_000
+_NODE_FAULTS: Final = ("crash", "restart", "partition", "heal")
+_LABEL_ARGUMENT: Final = re.compile(r"\w++\(([^,)]*+)")
+
+
+class Event(NamedTuple):
+    where: Location
+    readings: Sequence[Reading]
+    record: Any
+    time: Time | None = None
+    """Its time stamp, if those of the logs are read."""
+    ignored: Mapping[str, Any] = MappingProxyType({})
+    """The fields that the default mapping did not understand."""
+
+    @property
+    def clock(self) -> Clock | None:
+        return self.readings[0].clock
+
+
+class Restart(Exception):  # noqa: N818 - it is control flow
+    """The log needs a model with other parameters, or a saved trace needs a former revision of it."""
+
+    def __init__(self, params: dict[str, Any], where: Location, revision: int | None = None) -> None:
+        super().__init__()
+        self.params, self.where, self.revision = params, where, revision
+
+
+def find_mapping(model: type[Model]) -> Callable[..., Any] | None:
+    """Return the function marked @mapping in a model's class or module, or in those of a base class."""
+    for cls in model.__mro__:
+        for namespace in (vars(cls), getattr(sys.modules.get(cls.__module__), "__dict__", {})):
+            marked = {value.__name__: value for value in namespace.values() if get_options(value)}
+            if len(marked) > 1:
+                problem = f"{cls.__name__} has several mappings, {', '.join(marked)}"
+                raise LogError(f"{problem}; choose one with {format_option('mapping')}")
+            if marked:
+                function: Callable[..., Any] = next(iter(marked.values()))
+                return function
+    return None
+
+
+def bind_mapping(mapping: Callable[..., Any], model: Model) -> Callable[[Any], Any]:
+    """Return a mapping as a function of the record alone, with new notes."""
+    count = sum(one.default is one.empty for one in signature(mapping).parameters.values())
+    if count not in (1, 2, 3):
+        raise LogError("a mapping takes the model, a record, and optionally a dict for its notes")
+    if count == 3:
+        notes: dict[Any, Any] = {}
+        return lambda record: mapping(model, record, notes)
+    return mapping if count == 1 else partial(mapping, model)
+
+
+def locate_error(error: BaseException, log: str, where: Location) -> LogError:
+    """Return an error of the mapping or the model with its place in the log, and in the user's code."""
+    raise_if_out_of_memory(error)
+    text = (
+        str(error) if isinstance(error, DscheckError) else traceback.format_exception_only(error)[-1].strip()
+    )
+    frame = None if isinstance(error, LogError) else last_user_frame(error)
+    code = f"{frame.filename}, line {frame.lineno}, in {frame.name}: " if frame else ""
+    if not isinstance(error, LogError):  # the user's code may quote a whole record
+        text = shorten(text, _MAX_ERROR_WIDTH)
+    located = LogError(f"{where.file or log}, line {where.line:,}: {code}{text}")
+    located.is_located = True
+    return located
+
+
+class EventReader:
+    """Applies a mapping to the records of logs, and counts what it sees."""
+
+    def __init__(self, interpreter: Interpreter, request: Request) -> None:
+        self._request, mapping = request, request.mapping
+        self._interpreter, self._model = interpreter, interpreter.context.model
+        self.default = DefaultMapping(
+            interpreter, list(filter(None, (*request.time_field.split(","), request.each)))
+        )
+        self._map = self._map_by_default if mapping is None else bind_mapping(mapping, self._model)
+        self._map_itf = ItfMapping(interpreter, self.default)
+        self.event_count = self.passed_over = 0
+        self.steps_named: Counter[str] = Counter()
+        """How many readings name each step. A receipt without a handler's name counts as `receive`."""
+        self.has_inline_sends = self.has_separate_sends = False
+        """Whether some reading shows sent messages with their step, and whether one shows them alone."""
+        self.files_by_actor: dict[str, dict[str, None]] = {}
+        """With several logs or vector clocks: the logs in which each node takes steps."""
+        self._first_times: dict[str, Time] = {}
+        self.unit_conflict = ""
+        """Describes two logs whose time stamps cannot be compared, if there are any."""
+        self.first_late_line: Location | None = None
+        """If there are several logs with time stamps that no option names: where one first goes back."""
+        self.hosts: set[str] = set()
+        """Those of a ShiViz log, also if the mapping passes over their events."""
+        self.descents: Descents | None = None
+        """If there is one log, in the order of its lines: where its time stamps go back."""
+
+    def _map_by_default(self, record: Any) -> Reading | Start:
+        return self.default(record)
+
+    def read(self, log: Log, *, name_file: bool) -> Iterator[Event]:
+        """Yield the events of a log. Raises LogError for an unknown record, and Restart."""
+        file = log.name if name_file else ""
+        request, time = self._request, cast("Time | None", None)
+        for line, record in log.read():
+            where = Location(file, line)
+            try:
+                readings = self._read_record(record, where)
+                if readings and request.time_field:
+                    time = self._read_time(record, time, where)
+                if readings and request.each:
+                    self._check_has_run(record, readings)
+            except (KeyboardInterrupt, Restart):
+                raise
+            except BaseException as error:
+                raise locate_error(error, log.name, where) from error
+            if not readings:
+                self.passed_over += 1
+                continue
+            self.event_count += 1
+            if self.descents:
+                self.descents.note(record, line)
+            elif self.event_count == 1 and not name_file and request.order_by is None:
+                self.descents = Descents.find(record, self._interpreter.list_names())
+            if (name_file or readings[0].clock) and (actor := self._find_actor(readings[0])):
+                self.files_by_actor.setdefault(actor, {})[file] = None
+            yield Event(where, readings, record, time, self.default.ignored)
+
+    def _read_time(self, record: Any, previous: Time | None, where: Location) -> Time | None:
+        """Return the time of an event. In a field that was not asked for, it may be missing or go back."""
+        field = self._request.time_field
+        time = read_time(value := get_first(record, field))
+        if previous is None and time is not None:
+            self._check_unit(time, where.file)
+        if not self._request.order_by:
+            if time is not None and previous is not None and time < previous:
+                self.first_late_line = self.first_late_line or where
+            return max((one for one in (time, previous) if one is not None), default=None)
+        if time is None:
+            problem = f"the record has no field {field}" if value is None else f"{field} is {describe(value)}"
+            option = format_option("order_by")
+            raise LogError(f"{problem}; {option} needs a number, or a date such as 2026-11-24T01:35:00Z")
+        return time
+
+    def _check_unit(self, time: Time, file: str) -> None:
+        """Compare the first time stamp of a log with those of the others."""
+        for other, first in self._first_times.items():
+            if have_different_units(time, first):
+                self.unit_conflict = f"the time stamps of {other} and {file} have different units"
+        self._first_times[file] = time
+        if self.unit_conflict and self._request.order_by:
+            raise LogError(f"{self.unit_conflict}; convert them to one unit")
+
+    def _check_has_run(self, record: Any, readings: Sequence[Reading]) -> None:
+        """Refuse an event without the field that splits the log, but not a fault: all runs share those."""
+        field = self._request.each
+        if get_path(record, field) is None and get_step_name(readings[0].action or "") not in _NODE_FAULTS:
+            problem = f"the record has no field {field}, so {format_option('each')} cannot tell its run"
+            raise LogError(f"{problem}; log the field, or pass over the record in a mapping")
+
+    def _find_actor(self, reading: Reading) -> str | None:
+        """Return the name of the node that takes a reading's step, if it names one and is no fault."""
+        action, args = reading.action or "", reading.args
+        if get_step_name(action) in (*_NODE_FAULTS, "lose") or not (action or reading.receives):
+            return None
+        if isinstance(args, Mapping):
+            args = list(args.values())
+        names = [reading.node, *(args if isinstance(args, list | tuple) else [args])]
+        if isinstance(reading.receives, Mapping):
+            names.append(reading.receives.get("dst"))
+        if label := _LABEL_ARGUMENT.match(action):
+            names.append(label[1])
+        nodes = self._interpreter.variables.nodes
+        return next(
+            (str(name) for name in names if isinstance(name, str | Node) and str(name) in nodes), None
+        )
+
+    def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
+        result: Any
+        if type(record) is TraceRecord:
+            if revision := find_needed_revision(type(self._model), record.revision):
+                raise Restart({}, where, revision)
+            result = read_trace_record(self._model, self._interpreter.variables, record)
+        elif type(record) is ItfState and (record.is_own or self._request.mapping is None):
+            result = self._map_itf(record)
+        else:
+            result = self._map(record)
+        if isinstance(result, Start):
+            if result.params.items() - self._model.params.items():
+                raise Restart(result.params, where)
+            return ()
+        if result is None:
+            raise LogError(
+                f"the mapping does not know the record {describe_record(record)}; "
+                "return a Reading for it, or [] to pass over it"
+            )
+        readings: list[Reading] = result
+        if type(result) is not list:
+            is_many = isinstance(result, Iterable) and not isinstance(result, str | Mapping)
+            readings = list(result) if is_many else [result]
+        for reading in readings:
+            self._note(reading)
+        if type(record) is ShiVizRecord:
+            self.hosts.add(str(record["host"]))
+            return record.add_clock(readings, is_split=bool(self._request.each))
+        return readings
+
+    def _note(self, reading: Any) -> None:
+        if not isinstance(reading, Reading):
+            raise LogError(f"the mapping returned {describe(reading)}, which is not a Reading")
+        for facts in (reading.before, reading.after, reading.assign):
+            if facts is not None and type(facts) is not dict and not isinstance(facts, Mapping):
+                raise LogError(f"{describe(facts)} is not a dict of variables, such as {{'term': 2}}")
+        if not isinstance(reading.choices, (tuple, list, dict)):
+            raise LogError(f"the choices are {describe(reading.choices)}; write a list, or a dict by name")
+        if reading.action is not None:
+            if not isinstance(reading.action, str):
+                reading.action = getattr(reading.action, "__name__", str(reading.action))
+            self.steps_named[get_step_name(reading.action)] += 1
+        elif reading.receives is not None:
+            self.steps_named["receive"] += 1
+        if reading.sends or type(reading.sends) is list:  # an empty list says that nothing is sent
+            has_step = reading.action is not None or reading.receives is not None
+            self.has_inline_sends |= has_step
+            self.has_separate_sends |= not has_step and bool(reading.sends)
+        if reading.previous is not None:
+            self._note(reading.previous)

@@ -1,0 +1,71 @@
+"""A counterexample that `explore --json` saved, as a log with every step and every variable."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from dscheck.checker.traces.pictures.arrows import iter_in_flight
+from dscheck.checker.traces.replay import read_saved_revision, read_saved_trace
+from dscheck.checker.traces.trace import Step, Trace
+from dscheck.trace_validation.readings import LogError, Start
+from dscheck.trace_validation.semantics.interpreter import SavedStep
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.trace_validation.semantics.facts import Variables
+
+SAVED_RESULT: Final = re.compile(rb'\A\s*+\{\s*+"schema":\s*+"dscheck\.result/')
+
+
+class TraceRecord(NamedTuple):
+    """A step of a trace and the state after it, formatted as traces print them."""
+
+    step: Step | None
+    """None for the initial state."""
+    variables: Mapping[str, str]
+    in_flight: frozenset[str]
+    params: Mapping[str, Any]
+    revision: int | None = None
+    """That of the catalogue model, when the trace was saved."""
+
+
+def list_saved_records(saved: Mapping[str, Any], source: str) -> Iterator[tuple[int, TraceRecord]]:
+    """Yield the records of a saved result. Each has the number of its step."""
+    trace, _ = read_saved_trace(saved, source)
+    params, revision = saved.get("model", {}).get("params"), read_saved_revision(saved)
+    records = list_trace_records(trace, params if isinstance(params, dict) else {})
+    return enumerate(record._replace(revision=revision) for record in records)
+
+
+def list_trace_records(trace: Trace, params: Mapping[str, Any]) -> Iterator[TraceRecord]:
+    for step, state, messages in zip(
+        (None, *trace.steps), trace.states(), iter_in_flight(trace), strict=True
+    ):
+        variables = {name: value for name, value in state.items() if name not in trace.budgets}
+        yield TraceRecord(step, variables, frozenset(messages), params)
+
+
+def read_trace_record(model: Model, variables: Variables, record: TraceRecord) -> SavedStep | Start:
+    """Return the reading of a record. Variables and parameters that the model lacks are ignored."""
+    params = {name: value for name, value in record.params.items() if name in model.params}
+    if params.items() - model.params.items():
+        return Start(**params)
+    facts: dict[str, Any] = {
+        path if "." in path.partition("[")[0] else f"self.{path}": text
+        for path, text in record.variables.items()
+        if _exists(variables, path)
+    }
+    facts["in_flight"] = record.in_flight
+    if record.step is None:
+        return SavedStep(after=facts)
+    return SavedStep(record.step.label, choices=record.step.chosen, after=facts)
+
+
+def _exists(variables: Variables, path: str) -> bool:
+    try:
+        variables.find(None, path)
+    except LogError:
+        return False
+    return True

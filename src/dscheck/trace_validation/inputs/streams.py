@@ -1,0 +1,156 @@
+"""Streams: the events of the logs, in sequences that each have a known order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, groupby, takewhile
+from typing import TYPE_CHECKING
+
+from dscheck.trace_validation.inputs.events import Event, EventReader, locate_error
+from dscheck.trace_validation.inputs.time_stamps import (
+    find_ambiguous_day,
+    find_period,
+    find_zone_name,
+    get_first,
+    may_wrap_around,
+)
+from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.semantics.matching import describe
+
+if TYPE_CHECKING:
+    from dscheck.trace_validation.inputs.logs import Log
+    from dscheck.trace_validation.inputs.time_stamps import Time
+    from dscheck.trace_validation.request import Request
+
+
+class Stream:
+    """Events in order. They are read on demand, and kept until `trim` drops them."""
+
+    def __init__(self, events: Iterable[Event]) -> None:
+        self.unread = iter(events)
+        self._events: list[Event] = []
+        self._offset = 0
+
+    def get(self, index: int) -> Event | None:
+        """Return an event, at most one beyond those read so far; None at the end."""
+        if index - self._offset == len(self._events):
+            if (event := next(self.unread, None)) is None:
+                return None
+            self._events.append(event)
+        return self._events[index - self._offset]
+
+    def trim(self, index: int) -> None:
+        """Drop the events before `index`."""
+        del self._events[: index - self._offset]
+        self._offset = index
+
+
+def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> tuple[list[Stream], bool]:
+    """Return the streams of the logs, and whether vector clocks order them.
+
+    With `until`, the first stream ends at that line of the first log.
+    """
+    until = request.until
+    sources = [reader.read(log, name_file=len(logs) > 1) for log in logs]
+    firsts = [next(source, None) for source in sources]
+    files: list[Iterable[Event]] = [
+        chain([first], source) if first else () for first, source in zip(firsts, sources, strict=True)
+    ]
+    has_clocks = any(first and first.clock is not None for first in firsts)
+    checked = [_check_clocks(events, log, has_clocks) for events, log in zip(files, logs, strict=True)]
+    if not has_clocks and not request.order_by:
+        if until is not None:
+            checked[0] = takewhile(lambda event: event.where.line <= until, checked[0])
+        return [Stream(events) for events in checked], False
+    loaded = [list(events) for events in checked]
+    if has_clocks:
+        chains = _split_into_chains(chain.from_iterable(loaded))
+    else:
+        _check_dates(loaded, request.time_field)
+        chains = [one for events in loaded for one in _sort_by_time(events)]
+    if until is not None:
+        last = next((event for event in reversed(loaded[0]) if event.where.line <= until), None)
+        home = next((events for events in chains if last in events), [])
+        chains = [home[: home.index(last) + 1] if last else [], *(one for one in chains if one is not home)]
+    return [Stream(events) for events in chains], has_clocks
+
+
+def _check_clocks(events: Iterable[Event], log: Log, has_clocks: bool) -> Iterator[Event]:
+    for event in events:
+        clock = event.clock
+        if (clock is not None) != has_clocks:
+            problem = "only some events have a vector clock; give one to all or to none"
+            raise locate_error(LogError(problem), log.name, event.where)
+        if has_clocks and not (isinstance(clock, Mapping) and all(type(n) is int for n in clock.values())):
+            problem = f'{describe(clock)} is not a vector clock; write counts by node, such as {{"s1": 2}}'
+            raise locate_error(LogError(problem), log.name, event.where)
+        yield event
+
+
+def _check_dates(logs: Sequence[Sequence[Event]], field: str) -> None:
+    """Refuse time stamps whose order depends on a date, a year or an offset that they lack."""
+    zones = {find_zone_name(get_first(event.record, field)) for event in chain(*logs)}
+    if len(zones) > 1:
+        problem = f"of the times in {field}, only some are in {min(filter(None, zones))}"
+        raise LogError(f"{problem}; write them with offsets, such as 2026-11-24T01:35:00+01:00")
+    examples = [get_first(events[0].record, field) for events in logs if events]
+    periods = {find_period(example): example for example in examples}
+    if not (period := min(filter(None, periods), default=None)):
+        return
+    if len(periods) > 1:
+        reason = "other logs have more of it"
+    elif len({find_ambiguous_day(get_first(event.record, field)) for event in chain(*logs)}) > 1:
+        reason = "the days differ, in a form that is ambiguous"
+    elif may_wrap_around([list(map(get_time, events)) for events in logs], period):
+        reason = "the times seem to pass midnight"
+    else:
+        return
+    problem = f"{field} has no full date in {describe(periods[period])}, and {reason}"
+    raise LogError(f"{problem}; write dates such as 2026-11-24T01:35:00Z")
+
+
+def get_time(event: Event) -> Time:
+    """Return an event's time stamp. An event before the first one of its log comes before all others."""
+    return float("-inf") if event.time is None else event.time
+
+
+def _sort_by_time(events: Sequence[Event]) -> list[list[Event]]:
+    """Sort the events of one log. Those with equal times keep their order, unless time goes back in between.
+
+    Then they may come from files that were concatenated, and are put into different chains.
+    """
+    numbered, section = [], 0
+    for index, event in enumerate(events):
+        if index and get_time(event) < get_time(events[index - 1]):
+            section += 1
+        numbered.append((get_time(event), section, event))
+    numbered.sort(key=lambda item: item[:2])
+    chains: list[list[Event]] = [[]]
+    for _, simultaneous in groupby(numbered, lambda item: item[0]):
+        for index, (_, items) in enumerate(groupby(simultaneous, lambda item: item[1])):
+            if index == len(chains):
+                chains.append([])
+            chains[index] += (event for _, _, event in items)
+    return chains
+
+
+def get_clock_sum(event: Event) -> int:
+    return sum((event.clock or {}).values())
+
+
+def is_before(first: Event, second: Event) -> bool:
+    """Return whether the first event's vector clock is at most the second's."""
+    later = second.clock or {}
+    return all(count <= later.get(node, 0) for node, count in (first.clock or {}).items())
+
+
+def _split_into_chains(events: Iterable[Event]) -> list[list[Event]]:
+    """Partition the events into chains of the causal order, each as long as a greedy choice makes it."""
+    chains: list[list[Event]] = []
+    for event in sorted(events, key=get_clock_sum):
+        fitting = [one for one in chains if is_before(one[-1], event)]
+        if fitting:
+            max(fitting, key=lambda one: get_clock_sum(one[-1])).append(event)
+        else:
+            chains.append([event])
+    return chains

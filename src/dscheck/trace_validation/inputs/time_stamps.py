@@ -1,0 +1,242 @@
+"""The time stamps of records: finding their field, and reading it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from decimal import Decimal
+from itertools import chain, pairwise
+from math import isclose
+from typing import Any, Final
+
+from dscheck.histories.formats.columns.cells import parse_time
+from dscheck.trace_validation.inputs.line_records import LineRecord
+
+Time = int | float | Decimal
+
+SAMPLE_SIZE: Final = 200
+"""The number of records of each log from which the field is found."""
+_TIME_WORDS: Final = frozenset({"ts", "t", "at", "time", "timestamp", "date", "datetime", "when", "tick"})
+_SEQUENCE_WORDS: Final = frozenset({"seq", "seqno", "sequence", "lamport", "clock", "order"})
+_OTHER_TIMES: Final = re.compile(r"expir|deadline|until|timeout|elapsed|duration|latency|ttl", re.IGNORECASE)
+"""Names of times at which the event did not happen, and of durations."""
+_WORD: Final = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
+_MONTHS: Final = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+_MONTH_NAME: Final = f"(?P<month>{'|'.join(_MONTHS)})"
+_DAYS: Final = (
+    re.compile(r"(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ]$"),
+    re.compile(rf"(?P<day>\d\d?)[-/ ]{_MONTH_NAME}[-/ ](?P<year>\d{{4}})[: ]$"),  # HTTP, Apache, Redis
+    re.compile(rf"{_MONTH_NAME} +(?P<day>\d\d?)(?:,? (?P<year>\d{{4}}))? $"),  # syslog, Java
+    re.compile(r"\b[IWEF](?P<year>\d{4})?(?P<month>\d\d)(?P<day>\d\d) $"),  # glog
+)
+"""The forms of the text before a time of day."""
+_TIME_OF_DAY: Final = re.compile(
+    r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d(?:[.,]\d{1,9})?)(?: (?P<half>[AP]M)\b)?"
+    r"(?: ?(?P<zone>[-+][01]\d:?[0-5]\d)\b)?"
+)
+_LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
+"""An uptime in brackets, or a Unix time."""
+_AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
+_ZONE_NAME: Final = re.compile(
+    r":\d\d:\d\d(?:[.,]\d++)?(?: [AP]M)? ([A-Z][SD]T|(?:A[CEKW]|NZ|SA)[SD]T|[CEW]ES?T|MSK|HKT|SGT|BRT)\b"
+)
+_LEAP_YEAR: Final = 1972
+"""The year of a date that has none."""
+_DAY_NS: Final = 86_400 * 10**9
+_DATE_PREFIX: Final = 48
+"""A date in a text must begin and end within this many characters."""
+_MIN_UNIX_TIME: Final = 10**9
+_MAX_DEPTH: Final = 3
+MAX_DESCENTS: Final = 1 / 3
+"""A field that goes back in a larger share of the lines is no time stamp, but perhaps a duration."""
+
+
+def get_path(record: Any, path: str) -> Any:
+    """Return a field of a record, or a nested one such as `meta.ts`; None if there is none."""
+    if type(record) is not dict and not isinstance(record, Mapping):
+        return None
+    if path in record:
+        return record[path]
+    outer, _, inner = path.partition(".")
+    return get_path(record[outer], inner) if inner and outer in record else None
+
+
+def get_first(record: Any, paths: str) -> Any:
+    """Return the first field that a record has, of several that are separated by commas."""
+    return next((value for path in paths.split(",") if (value := get_path(record, path)) is not None), None)
+
+
+def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
+    """Yield the paths of a record's fields that are no objects themselves."""
+    for name, value in record.items() if isinstance(record, Mapping) and depth else ():
+        if isinstance(value, Mapping) and not _is_protobuf_time(value):
+            yield from (f"{name}.{path}" for path in iter_paths(value, depth - 1))
+        else:
+            yield str(name)
+    if type(record) is LineRecord:
+        yield from record.extras
+
+
+def read_time(value: Any) -> Time | None:
+    """Return the time in a number, a date, or a text that begins with a date; None if there is none."""
+    if type(value) in (int, float):
+        return value if value == value else None
+    with suppress(ValueError, ArithmeticError):
+        return parse_time(value, None)
+    with suppress(ValueError, TypeError, ArithmeticError):
+        if isinstance(value, str):
+            return _read_time_in_text(value)
+        if _is_protobuf_time(value):
+            return Decimal(value["seconds"]) + Decimal(value.get("nanos", 0)) / 10**9
+    return None
+
+
+def _is_protobuf_time(value: Any) -> bool:
+    if not isinstance(value, Mapping) or value.keys() - {"nanos"} != {"seconds"}:
+        return False
+    return all(str(part).isdecimal() for part in value.values())
+
+
+def _find_date(text: str) -> dict[str, Any]:
+    """Return the parts of the first time of day in a text, and those of the date before it."""
+    if not (time := _TIME_OF_DAY.search(text, 0, _DATE_PREFIX)):
+        return {}
+    day = next(filter(None, (form.search(text, 0, time.start()) for form in _DAYS)), None)
+    return time.groupdict() | (day.groupdict() if day else {})
+
+
+def _read_time_in_text(text: str) -> Time | None:
+    if not (parts := _find_date(text)):
+        match = _LEADING_SECONDS.match(text)
+        return Decimal(match[1] or match[2]) if match else None
+    month, hour = parts.get("month", 1), int(parts["hour"])
+    month = _MONTHS.index(month) + 1 if month in _MONTHS else int(month)
+    if parts["half"]:
+        hour = hour % 12 + (12 if parts["half"] == "PM" else 0)
+    day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
+    return parse_time(f"{day}T{hour:02}{parts['rest'].replace(',', '.')}{parts['zone'] or ''}", None)
+
+
+def find_period(value: Any) -> int | None:
+    """Return the nanoseconds after which a time stamp without a date or a year repeats; else None."""
+    parts = _find_date(value) if isinstance(value, str) else {}
+    if not parts or parts.get("year"):
+        return None
+    return 366 * _DAY_NS if "day" in parts else _DAY_NS
+
+
+def find_ambiguous_day(value: Any) -> str:
+    """Return a date such as 01/02/25 before a time of day, if there is one."""
+    match = _AMBIGUOUS_DAY.search(str(value), 0, _DATE_PREFIX)
+    return match[1] if match else ""
+
+
+def find_zone_name(value: Any) -> str:
+    """Return the name of a local time zone after a time of day. It gives no offset: CST has several."""
+    match = _ZONE_NAME.search(value, 0, _DATE_PREFIX) if isinstance(value, str) else None
+    return match[1] if match else ""
+
+
+def may_wrap_around(times_by_log: Sequence[Sequence[Time]], period: int) -> bool:
+    """Return whether times that repeat go back, or have a gap, by more than half of their period."""
+    in_order = sorted(map(int, chain.from_iterable(times_by_log)))
+    gaps = (later - earlier for earlier, later in pairwise(in_order))
+    descents = (earlier - later for times in times_by_log for earlier, later in pairwise(map(int, times)))
+    return 2 * max(chain(gaps, descents), default=0) > period
+
+
+def have_different_units(first: Time, second: Time) -> bool:
+    """Return whether two times are about the same Unix time, but one is in seconds and one in ms, say."""
+    smaller, larger = sorted((first, second))
+    if smaller < _MIN_UNIX_TIME or larger > _MIN_UNIX_TIME**3:
+        return False
+    return any(isclose(smaller * 1000**power, larger, rel_tol=0.01) for power in (1, 2, 3))
+
+
+def _list_words(path: str) -> set[str]:
+    return {word.lower() for word in _WORD.findall(path.rpartition(".")[2])}
+
+
+def is_time_stamp(path: str, value: Any) -> bool:
+    """Return whether a field looks like a time stamp, by its name or because it is a date or a Unix time."""
+    time = None if _OTHER_TIMES.search(path) else read_time(value)
+    if time is not None and isinstance(value, str) and _LEADING_SECONDS.match(value):
+        return True
+    return time is not None and (time >= _MIN_UNIX_TIME or not _TIME_WORDS.isdisjoint(_list_words(path)))
+
+
+def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str]) -> str:
+    """Return a field that orders the records of several logs, from the first records of each; or "".
+
+    It is a time stamp, or a sequence number that no two records share. It must mostly rise in the logs,
+    unless it has both the name and the values of a time stamp. If each log has its own name for its dates or
+    Unix times, the result lists them with commas.
+    """
+    samples = [records for records in samples if records]
+    if len(samples) < 2:
+        return ""
+    paths = dict.fromkeys(chain.from_iterable(map(iter_paths, samples[0])))
+    for path in sorted(paths, key=lambda path: not _has_time_name(path)):
+        if path.rpartition(".")[2] in excluded:
+            continue
+        values = [[get_path(record, path) for record in records] for records in samples]
+        times = [[time for time in map(read_time, one) if time is not None] for one in values]
+        joined = list(chain.from_iterable(times))
+        if sum(map(bool, times)) < 2 or len(set(joined)) < 2:
+            continue
+        if not (_mostly_rise(times) or (_has_time_name(path) and min(joined) >= _MIN_UNIX_TIME)):
+            continue
+        is_sequence = not _SEQUENCE_WORDS.isdisjoint(_list_words(path)) and len(set(joined)) == len(joined)
+        if is_sequence or any(is_time_stamp(path, value) for value in values[0]):
+            return path
+    own_fields = dict.fromkeys(_find_own_field(records[0], excluded) for records in samples)
+    return ",".join(own_fields) if len(own_fields) > 1 and all(own_fields) else ""
+
+
+def _find_own_field(record: Any, excluded: Collection[str]) -> str:
+    """Return a field of a record that holds a date or a Unix time."""
+    for path in sorted(iter_paths(record), key=lambda path: not _has_time_name(path)):
+        value = get_path(record, path)
+        if path not in excluded and is_time_stamp(path, value) and (read_time(value) or 0) >= _MIN_UNIX_TIME:
+            return path
+    return ""
+
+
+@dataclass(slots=True)
+class Descents:
+    """Counts the lines of a log whose time stamp is earlier than that of the line before."""
+
+    field: str
+    last: Any
+    count: int = 0
+    first_line: int = 0
+
+    @classmethod
+    def find(cls, record: Any, excluded: Collection[str]) -> Descents | None:
+        """Start with a log's first record; return None if it has no time stamp."""
+        for path in iter_paths(record):
+            if path.rpartition(".")[2] not in excluded and is_time_stamp(
+                path, value := get_path(record, path)
+            ):
+                return cls(path, value)
+        return None
+
+    def note(self, record: Any, line: int) -> None:
+        if type(value := get_path(record, self.field)) is not type(self.last):
+            return
+        if isinstance(value, Mapping) or value < self.last:  # texts are parsed only then
+            time, earlier = read_time(value), read_time(self.last)
+            if time is not None and earlier is not None and time < earlier:
+                self.count, self.first_line = self.count + 1, self.first_line or line
+        self.last = value
+
+
+def _has_time_name(path: str) -> bool:
+    return path.rpartition(".")[2].lstrip("@_").lower() in _TIME_WORDS
+
+
+def _mostly_rise(times_by_log: Sequence[Sequence[Time]]) -> bool:
+    pairs = [pair for times in times_by_log for pair in pairwise(times)]
+    return sum(later < earlier for earlier, later in pairs) <= MAX_DESCENTS * len(pairs)

@@ -1,0 +1,159 @@
+"""The values of an action's parameter that a logged argument may mean.
+
+A logged argument is looked up in the parameter's domain, or converted if the type has none, as `int` and
+`str` do not. Only an argument that the log leaves open needs a list of values.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Sequence, Set
+from contextlib import suppress
+from decimal import Decimal
+from itertools import product
+from math import isfinite
+from types import UnionType
+from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
+
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.quantifiers import universe, unwrap
+from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, describe, matches
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+
+_MAX_CACHED: Final = 10_000
+_MAX_EXACT_FLOAT: Final = 2**53
+_PARSE_ERRORS: Final = (SyntaxError, ValueError, TypeError, RecursionError, MemoryError)
+
+
+class Parameter:
+    """A parameter of a step. `members` is None if its type is not finite."""
+
+    def __init__(self, name: str, annotation: Any, members: Sequence[Any] | None, layout: Layout) -> None:
+        self.name, self._annotation, self._members, self._layout = name, annotation, members, layout
+        listed = () if members is None or isinstance(members, range) else members
+        self.has_only_nodes = bool(listed) and all(isinstance(member, Node) for member in listed)
+        self._found: dict[tuple[type, Any], Sequence[Any]] = {}
+        """The results of `find`, by the type and value of the logged argument."""
+        if {*map(type, listed)} in ({int}, {str}):
+            self._found = {(type(member), member): [member] for member in listed}
+
+    def find(self, step: str, logged: Any, printed: str | None) -> Sequence[Any]:
+        """Return the values that match a logged argument, or else its text in a label, or else all."""
+        if logged is ... and printed is not None:
+            logged = printed if self._members is not None else _parse_printed(printed)
+        if self._members is None:
+            return self._convert(step, logged)
+        if logged is ...:
+            return self._members if not self._members[sys.maxsize - 1 :] else self._convert(step, logged)
+        if isinstance(self._members, range) and not callable(logged):
+            return _read_value(self._members, logged, self._layout)
+        if type(logged) not in ATOMS:
+            return [member for member in self._members if matches(member, logged)]
+        if (found := self._found.get((type(logged), logged))) is None:
+            found = [member for member in self._members if matches(member, logged)]
+            if len(self._found) < _MAX_CACHED:
+                self._found[type(logged), logged] = found
+        return found
+
+    def _convert(self, step: str, logged: Any) -> Sequence[Any]:
+        if values := _read_value(self._annotation, logged, self._layout):
+            return values
+        kind = unwrap(self._annotation)
+        name = kind.__name__ if isinstance(kind, type) else str(kind)
+        if logged is ... or callable(logged):
+            raise LogError(
+                f"the log does not give the argument {self.name} of {step}, and the values of {name} cannot "
+                f'all be tried; log it in a field "{self.name}", or give the parameter a finite type, '
+                "such as range(10)"
+            )
+        raise LogError(
+            f"the argument {self.name} of {step} is {describe(logged)}, which is no {name}; "
+            "convert it in a mapping, or change the parameter's type"
+        )
+
+
+def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
+    """Return the values of a type that a logged value describes."""
+    if annotation is type(logged) and annotation in (int, str):
+        return [logged]
+    if logged is ... or callable(logged):
+        return []
+    if isinstance(annotation, range):
+        return [number for number in _read_int(logged) if number in annotation]
+    if (members := universe(annotation, layout)) is not None:
+        return [member for member in members if matches(member, logged)]
+    annotation = unwrap(annotation)
+    if get_origin(annotation) in (Union, UnionType):
+        values = [value for part in get_args(annotation) for value in _read_value(part, logged, layout)]
+        return [value for value in values if type(value) is type(logged)] or values
+    if get_origin(annotation) is not None:
+        return _read_container(annotation, logged, layout)
+    if annotation is str:
+        return [logged] if type(logged) is str else []
+    return _read_int(logged) if annotation is int else _read_float(logged)
+
+
+def _read_container(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
+    container, parts = get_origin(annotation), get_args(annotation)
+    if type(logged) is str:  # a cell of a table
+        logged = _parse_printed(logged)
+    if not (isinstance(logged, list | tuple) or (isinstance(logged, Set) and container is frozenset)):
+        return []
+    if container is frozenset or parts[-1] is ...:
+        parts = parts[:1] * len(logged)
+    if len(parts) != len(logged):
+        return []
+    items = [_read_value(part, item, layout) for part, item in zip(parts, logged, strict=True)]
+    return [container(combination) for combination in product(*items)]
+
+
+def _read_int(logged: Any) -> list[int]:
+    if type(logged) is float:  # a larger one may have been rounded
+        return [int(logged)] if logged.is_integer() and abs(logged) <= _MAX_EXACT_FLOAT else []
+    if type(logged) is str and NUMBER.fullmatch(logged):
+        number = Decimal(logged)
+        return [int(number)] if number == number.to_integral_value() else []
+    return [logged] if type(logged) is int else []
+
+
+def _read_float(logged: Any) -> list[float]:
+    if type(logged) in (int, float) or (type(logged) is str and NUMBER.fullmatch(logged)):
+        with suppress(OverflowError):
+            return [float(logged)] if isfinite(float(logged)) else []
+    return []
+
+
+def parse_label(label: str) -> list[str | None]:
+    """Return each argument in a label as a trace prints it; None for one that is no plain value."""
+    with suppress(*_PARSE_ERRORS):
+        if isinstance(call := ast.parse(label.strip(), mode="eval").body, ast.Call):
+            return [ast.unparse(argument) if _is_plain(argument) else None for argument in call.args]
+    return []
+
+
+def _is_plain(node: ast.expr) -> bool:
+    if isinstance(node, ast.Tuple | ast.Set):
+        return all(map(_is_plain, node.elts))
+    if isinstance(node, ast.Dict):  # the empty set
+        return not node.keys
+    return isinstance(node.operand if isinstance(node, ast.UnaryOp) else node, ast.Constant | ast.Name)
+
+
+def _parse_printed(text: str) -> Any:
+    """Return the value of a literal, with names as strings; or else the text."""
+    try:
+        return _evaluate(ast.parse(text, mode="eval").body)
+    except _PARSE_ERRORS:
+        return text
+
+
+def _evaluate(node: ast.expr) -> Any:
+    if isinstance(node, ast.Tuple | ast.Set | ast.List):
+        return [_evaluate(item) for item in node.elts]
+    if isinstance(node, ast.Dict) and not node.keys:
+        return []
+    return node.id if isinstance(node, ast.Name) else ast.literal_eval(node)

@@ -1,0 +1,289 @@
+"""Direct execution of a model's methods on one state. Along a log, footprints would not repeat."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from dis import get_instructions
+from functools import cache
+from types import CodeType
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from dscheck.checker.notation import actions
+from dscheck.checker.notation.properties import ReadOnly
+from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
+from dscheck.checker.notation.sequences import Items, MethodCall
+from dscheck.checker.notation.values import check_value, key, order
+from dscheck.checker.rules.monitors.properties import (
+    MonitoredProperty,
+    check_event_is_monitored,
+    monitored_properties,
+)
+from dscheck.checker.rules.runs.step_run import detach
+from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, LongItems, toggle_member
+from dscheck.trace_validation.semantics.matching import ATOMS, matches
+from dscheck.trace_validation.semantics.network import Network
+from dscheck.trace_validation.semantics.state import Base, Cell, Cells
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.in_flight import MessageFilter
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.operations import Event
+
+
+class Context(NamedTuple):
+    """What all runs along one log share."""
+
+    model: Model
+    base: Base
+    network: Network
+    monitored: Sequence[MonitoredProperty]
+    variable_cells: Sequence[Cell]
+    """In the order in which traces list them."""
+
+    @classmethod
+    def create(cls, model: Model, properties: Iterable[str]) -> Context:
+        """Create a context whose base has the declared initial values."""
+        layout, monitored = model.layout, monitored_properties(model, properties)
+        cells: Cells = {}
+        for place in layout.places:
+            if place.within is None:
+                cells[place] = layout.default(place)
+            else:
+                cells[place.within] = cells.get(place.within, frozenset()) | {
+                    *[place] * layout.default(place)
+                }
+        cells |= {collection: frozenset() for collection in layout.collections if collection not in cells}
+        cells |= {one.place: one.monitor.start for one in monitored}
+        return cls(model, Base(cells), Network(model), monitored, list(cells))
+
+
+class NoSuchOption(Disabled):
+    """`choose` does not offer the value that the log shows."""
+
+    def __init__(self, name: str, logged: Any, options: Sequence[Any]) -> None:
+        super().__init__()
+        self.name, self.logged, self.options = name, logged, options
+
+
+class Execution(Run):
+    """One run of a method. It writes into `delta`, which the caller must have copied."""
+
+    skipped: int | None = 0
+    """The number of messages that its receipt skipped on a FIFO channel; None if it repeated a delivery."""
+
+    @property
+    def has_guessed(self) -> bool:
+        """Whether the log allows other options for one of its choices."""
+        return bool(self._prescribed or self.untried)
+
+    def __init__(
+        self,
+        context: Context,
+        delta: Cells,
+        picks: Sequence[int] = (),
+        choices: Sequence[Any] | Mapping[str, Any] = (),
+    ) -> None:
+        self._context, self._shared = context, context.base.cells
+        self._prescribed, self._choices = picks, choices
+        self.delta = delta
+        self.old: Cells = {}
+        """The previous value of each cell that it has written."""
+        self.reads: set[Cell] | None = None
+        """If not None, collects the variables and message classes that are read."""
+        self.picks: list[int] = []
+        self.chosen: list[Any] = []
+        self.choice_names: list[str] = []
+        self.untried: list[tuple[tuple[int, ...], Sequence[int]]] = []
+        """For each new choice: the picks before it, and its other allowed options."""
+        self.sent: list[Message] = []
+        self.recorded: list[Event] = []
+
+    # -- cells
+
+    def get(self, cell: Cell) -> Any:
+        return self.delta[cell] if cell in self.delta else self._shared.get(cell, 0)
+
+    def set(self, cell: Cell, value: Any) -> None:
+        if cell not in self.old:
+            self.old[cell] = self.delta[cell] if cell in self.delta else self._shared.get(cell, 0)
+        self.delta[cell] = value
+
+    # -- variables
+
+    def read(self, place: Place | Collection) -> Any:
+        if self.reads is not None:
+            self.reads.add(place)
+        return self.delta[place] if place in self.delta else self._shared[place]
+
+    def check_value(self, place: Place, value: Any) -> None:
+        if type(value) not in ATOMS:
+            _check_new_parts(value, self.get(place), place)
+
+    def write(self, place: Place, value: Hashable) -> None:
+        if place.within is None:
+            self.set(place, value)
+        else:
+            members = self.get(place.within)
+            if (place in members) != value:
+                self.set(place.within, toggle_member(members, place))
+
+    def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
+        value = self.read(place)
+        return value.evaluate(_get_call(function)) if type(value) is LongItems else function(value)
+
+    def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
+        value = self.read(place)
+        value = value.apply(_get_call(function)) if type(value) is LongItems else function(value)
+        if type(value) is Items and len(value.items) > CHUNK_SIZE:
+            value = LongItems.split(value.items)
+        self.set(place, value)
+
+    def contains(self, collection: Collection, element: Hashable) -> bool:
+        return self._context.model.layout.member_place(collection, element) in self.read(collection)
+
+    def put(self, collection: Collection, element: Hashable, member: bool) -> None:
+        self.write(self._context.model.layout.member_place(collection, element), member)
+
+    def size(self, collection: Collection) -> int:
+        return len(self.read(collection))
+
+    def members(self, collection: Collection) -> Iterator[Any]:
+        if collection.universe is None:
+            return iter(sorted((place.key for place in self.read(collection)), key=order))
+        return (element for element in collection.universe if self.contains(collection, element))
+
+    # -- choices
+
+    def choose(self, options: Sequence[Any]) -> Any:
+        position = len(self.picks)
+        if type(self._choices) is not tuple and isinstance(self._choices, Mapping):
+            self.choice_names.append(name := _find_choice_name())
+            logged = self._choices.get(name, ...)
+        else:
+            name, logged = "", self._choices[position] if position < len(self._choices) else ...
+        if position < len(self._prescribed):
+            picked = self._prescribed[position]
+        else:
+            allowed = _list_allowed(options, logged)
+            if not allowed:
+                raise Disabled if logged is ... else NoSuchOption(name, logged, options)
+            picked = allowed[0]
+            if allowed[1:]:
+                self.untried.append((tuple(self.picks), allowed[1:]))
+        self.picks.append(picked)
+        self.chosen.append(options[picked])
+        return options[picked]
+
+    # -- messages and operations
+
+    def send(self, message: Message) -> None:
+        self.sent.append(message)
+        self._context.network.put(self, message)
+
+    def take(self, message: Message) -> None:
+        """Remove a message of a batch."""
+        self._context.network.take(self, self._context.network.intern(message))
+
+    def copies_in_flight(self, message: Message) -> list[Message]:
+        return [message] * self._context.network.count(self, self._context.network.intern(message))
+
+    def is_in_flight(self, message: Message) -> bool:
+        if self.reads is not None:
+            self.reads.add(type(message))
+        self._context.network.was_inspected = True
+        table = self._context.network.tables.get(type(message))
+        envelope = table and table.envelopes.get(key(message))
+        return bool(envelope and self._context.network.count(self, envelope))
+
+    def count_in_flight(self, message_filter: MessageFilter) -> int:
+        return len(self._select(message_filter))
+
+    def list_in_flight(self, message_filter: MessageFilter) -> Iterator[Message]:
+        return iter(sorted(self._select(message_filter), key=order))
+
+    def _select(self, message_filter: MessageFilter) -> list[Message]:
+        if self.reads is not None:
+            self.reads.add(message_filter.message_class)
+        network = self._context.network
+        network.was_inspected = True
+        table = network.tables.get(message_filter.message_class)
+        present = (
+            one.message for one in (table.envelopes.values() if table else ()) if network.count(self, one)
+        )
+        return list(filter(message_filter.matches, present))
+
+    def record(self, event: Event) -> None:
+        check_event_is_monitored(self._context.model, event)
+        self.recorded.append(event)
+        for monitored in self._context.monitored:
+            if monitored.covers(event):
+                monitored.record(self, event)
+
+
+class Inspection(ReadOnly, Execution):
+    """A run of a property. `earlier` is the state before the step, for a step property."""
+
+    def __init__(self, context: Context, delta: Cells, name: str, earlier: Cells | None = None) -> None:
+        super().__init__(context, delta)
+        self.property, self._earlier = name, earlier
+
+    def evaluate_before(self, function: Callable[[], Any]) -> Any:
+        if self._earlier is None:
+            return super().evaluate_before(function)
+        with running(Inspection(self._context, self._earlier, self.property)):
+            return detach(function())
+
+
+def _get_call(function: Any) -> MethodCall:
+    """Return the call of a list's method to which a view or an update belongs."""
+    call: MethodCall = function.__self__
+    return call
+
+
+def _list_allowed(options: Sequence[Any], logged: Any) -> Sequence[int]:
+    """Return the indexes of the options that match a logged value."""
+    if logged is ...:
+        return range(len(options))
+    if type(options) is range and type(logged) is int:
+        return [options.index(logged)] if logged in options else []
+    return [index for index, option in enumerate(options) if matches(option, logged)]
+
+
+def _check_new_parts(value: Any, old: Any, place: Place) -> None:
+    """Check that a value is immutable, skipping the parts of a tuple or set that the old one had."""
+    if value is old or type(value) in ATOMS:
+        return
+    if type(value) is type(old) is frozenset:
+        check_value(value - old, place)
+        return
+    if type(value) is not tuple or type(old) is not tuple:
+        check_value(value, place)
+        return
+    shared = min(len(value), len(old))
+    if value[:shared] != old[:shared]:
+        for part, old_part in zip(value, old, strict=False):
+            if part is not old_part:
+                _check_new_parts(part, old_part, place)
+    if len(value) > shared:
+        check_value(value[shared:], place)
+
+
+def _find_choice_name() -> str:
+    """Return the name of the variable to which the caller of `choose` assigns the result."""
+    frame = sys._getframe(2)
+    if frame.f_code is actions.choose.__code__ and frame.f_back:
+        frame = frame.f_back
+    return _find_assigned_name(frame.f_code, frame.f_lasti)
+
+
+@cache
+def _find_assigned_name(code: CodeType, offset: int) -> str:
+    for instruction in get_instructions(code):
+        if instruction.offset > offset and instruction.opname.startswith("STORE_"):
+            name = instruction.argval
+            return str(name[0] if isinstance(name, tuple) else name)  # a superinstruction has two names
+        if instruction.offset > offset and not instruction.opname.startswith(("LOAD_", "COPY", "EXTENDED")):
+            break
+    return ""

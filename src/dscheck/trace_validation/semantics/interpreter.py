@@ -1,0 +1,503 @@
+"""The successors of a state under a reading, or the reasons why it has none."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import fields, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from dscheck.checker.notation.run import Disabled, running
+from dscheck.checker.notation.variables import variables_of
+from dscheck.trace_validation.readings import Facts, LogError, Reading
+from dscheck.trace_validation.semantics.execution import Context, Execution
+from dscheck.trace_validation.semantics.facts import Variables
+from dscheck.trace_validation.semantics.invariants import Invariants
+from dscheck.trace_validation.semantics.liberties import (
+    Liberties,
+    Liberty,
+    add_liberty,
+    list_guessed_parameters,
+)
+from dscheck.trace_validation.semantics.matching import (
+    ATOMS,
+    abridge,
+    describe,
+    matches,
+    matches_in_any_order,
+)
+from dscheck.trace_validation.semantics.mismatch import (
+    Mismatch,
+    Stage,
+    describe_reads,
+    explain_disabled,
+    explain_fact,
+    explain_missing_message,
+)
+from dscheck.trace_validation.semantics.network import Envelope
+from dscheck.trace_validation.semantics.sends import (
+    explain_unsent,
+    forget_sends,
+    list_senders,
+    list_unshown,
+    note_sends,
+    show_send,
+)
+from dscheck.trace_validation.semantics.state import Cells, Location, Move, Path, State, is_variable
+from dscheck.trace_validation.semantics.steps import (
+    MESSAGE_FAULTS,
+    Steps,
+    fits_label,
+    get_actor,
+    get_step_name,
+)
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.nodes import Node
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.trace_validation.request import Request
+    from dscheck.trace_validation.semantics.facts import Accessor
+
+_ANY_STEP: Final = Reading()
+
+
+class SavedStep(Reading):
+    """A step of a saved trace, or its start. It shows all messages in flight instead of those that are sent.
+
+    If the model has no step of that name, that is a mismatch and not an error.
+    """
+
+
+class Interpreter:
+    """Applies readings to the states of one model."""
+
+    def __init__(self, context: Context, request: Request, poll: Callable[[], None]) -> None:
+        """`poll` is called before each run of a step."""
+        self.context, self._poll, self._complete_sends = context, poll, request.complete_sends
+        self._counts_copies, self._sends_are_inline = request.counts_copies, request.sends_are_inline
+        if request.counts_copies:
+            context.network.count_equal_messages()
+        self._declared_values = dict(context.base.cells)
+        self.variables = Variables(context)
+        self.steps = Steps(context, self.variables)
+        self.invariants = Invariants(context, request.properties)
+        self.mismatches: list[Mismatch] | None = None
+        """If not None, collects the reasons why readings fail."""
+        self.first_violation: tuple[str, Location] | None = None
+        """The first property that any attempted run violated."""
+        self.taken: set[str] = set()
+        """The steps that fitted some event, also in runs that failed later."""
+        self.assigned: dict[str, Location] = {}
+        """The variables that got values from the log, and where they last did."""
+        self.touched: set[Any] | None = None
+        """If not None, collects the owners of the variables that are read or written."""
+        self.lacked_message = False
+        """Set when a receipt finds no message."""
+        self.had_open_receipt = False
+        """Set when a receipt leaves fields of its message open."""
+        self.defers_repeats = self.has_deferred_repeats = False
+        """Whether a receipt that fits a message in flight and old ones omits the old, and whether one has."""
+        self.omitted_entries: dict[str, Location] = {}
+        """The tables that the log showed without an entry that had changed, and where it first did."""
+        self.where = Location("", 0)
+        """The event that is being applied."""
+
+    def list_names(self) -> set[str]:
+        """Return the names of the model's variables, parameters of steps, and fields of messages."""
+        model, steps = self.context.model, self.steps
+        return {
+            *(name for owner in (model, *model.layout.nodes) for name in variables_of(type(owner))),
+            *(name for step in steps.names for name in steps.list_parameters(step)),
+            *(field.name for cls in steps.message_classes for field in fields(cls)),
+        }
+
+    def list_initial_states(self) -> list[State]:
+        states = []
+        for start in self.context.model.layout.starts:
+            run = Execution(self.context, {})
+            for place, value in start.values.items():
+                run.write(place, value)
+            for message in start.sent:
+                run.send(message)
+            note_sends(run, None)
+            state = State(run.delta)
+            if not self._is_violated(self.invariants.check_start(run.delta), None, state, Location("", 0)):
+                states.append(state)
+        return states
+
+    def apply(self, state: State, reading: Reading, where: Location) -> list[State]:
+        """Return the states that a reading can lead to."""
+        self.where = where
+        if self._complete_sends and isinstance(reading, SavedStep):
+            successors = self._apply_one(forget_sends(self.context, state), reading, where)
+            return [forget_sends(self.context, after) for after in successors]
+        if reading.previous is None:
+            return self._apply_one(state, reading, where)
+        starts = self.apply(state, reading.previous, where)
+        return [after for start in starts for after in self._apply_one(start, reading, where)]
+
+    def apply_hidden(self, state: State, names: Collection[str], where: Location) -> Iterator[State]:
+        """Yield the successors by any step with one of these names."""
+        view, classes = Execution(self.context, state.delta), self.steps.message_classes
+        for name in names:
+            if name in self.steps.fixed:
+                steps = self.steps.select(name, (), None)
+            else:
+                steps = list(self.steps.list_deliveries(view, name, classes, {}))
+            for step in steps:
+                yield from self._take(state, step, _ANY_STEP, get_actor(step), where)
+
+    def _apply_one(self, state: State, reading: Reading, where: Location) -> list[State]:
+        node = None if reading.node is None else self.variables.get_node(reading.node)
+        if reading.assign:
+            state = self._assign(state, node, reading.assign, where)
+            changed = state.path.move.changed if state.path else ()
+            if self._is_violated(
+                self.invariants.check_change(None, state.delta, changed), None, state, where
+            ):
+                return []
+        if reading.action is None and reading.receives is None:
+            return self._apply_facts(state, reading, node)
+        if node is not None and reading.before:
+            state = state.copy()
+            if not self._holds(state, node, reading.before, Stage.BEFORE):
+                return []
+        if isinstance(reading.receives, (list, tuple)):
+            return self._apply_batch(state, reading, node, where)
+        successors: list[State] = []
+        if len(steps := self._find_steps(state, reading, node)) > 1:
+            state = replace(state, liberties=self._add_guesses(state.liberties, steps))
+        for step in steps:
+            owner, start = node or get_actor(step), state
+            if node is None and reading.before:
+                start = state.copy()
+                if not self._holds(start, owner, reading.before, Stage.BEFORE):
+                    continue
+            successors += self._take(start, step, reading, owner, where)
+        return successors
+
+    def _add_guesses(self, liberties: Liberties, candidates: Collection[Instance]) -> Liberties:
+        """Count the guess between the steps that one reading may mean."""
+        first = next(iter(candidates))
+        if first.name not in self.steps.fixed:
+            return add_liberty(liberties, Liberty.GUESSED_MESSAGES, type(first.args[-1]).__name__)
+        for name in list_guessed_parameters(self.steps.list_parameters(first.name), candidates).values():
+            liberties = add_liberty(liberties, Liberty.GUESSED_ARGUMENTS, f"{name} of {first.name}")
+        return liberties
+
+    def _assign(self, state: State, node: Node | None, values: Facts, where: Location) -> State:
+        with running(run := Execution(self.context, dict(state.delta))):
+            for path, value in values.items():
+                owner, name = self.variables.find_variable(node, path)
+                setattr(owner, name, value)
+                self.assigned[name] = where
+        move = Move(None, where, False, run.old, changed=_list_changed(run))
+        self._note_owners(run)
+        return State(run.delta, Path(move, state.path), state.liberties)
+
+    def _apply_facts(self, state: State, reading: Reading, node: Node | None) -> list[State]:
+        """Apply a reading without a step."""
+        after = State(dict(state.delta) if reading.sends else state.delta, state.path, state.liberties)
+        if not self._holds(after, node, reading.before, Stage.BEFORE):
+            return []
+        senders = [node] if node else [None, *self.context.model.layout.nodes]
+        if reading.sends and not self._match_sends(state, after.delta, reading.sends, senders, None):
+            return []
+        return [after] if self._holds(after, node, reading.after, Stage.BEFORE) else []
+
+    # -- finding steps
+
+    def _find_steps(self, state: State, reading: Reading, node: Node | None) -> Collection[Instance]:
+        action, steps = reading.action, self.steps
+        name = None if action is None else get_step_name(action)
+        if name is not None and name not in steps.names and isinstance(reading, SavedStep):
+            found: Collection[Instance] = ()
+        elif name in steps.fixed and reading.receives is None:
+            found = steps.select(str(action), reading.args, node)
+        else:
+            return self._find_deliveries(state, reading, name, node)
+        if action != name:
+            found = [step for step in found if fits_label(step.label(), str(action))]
+        if not found and self.mismatches is not None:
+            arguments = steps.order_arguments(name, reading.args) if name in steps.fixed else ()
+            label = f"{name}({', '.join(map(describe, arguments))})" if action == name else abridge(action)
+            self._reject(state, Mismatch(Stage.NO_STEP, f"the model has no step {label}"))
+        return found
+
+    def _find_deliveries(
+        self, state: State, reading: Reading, name: str | None, node: Node | None
+    ) -> Sequence[Instance]:
+        steps, pattern = self.steps, cast("Facts", reading.receives or {})
+        if name is not None:
+            steps.check_name(name)
+            if name not in steps.handlers and name not in MESSAGE_FAULTS:
+                raise LogError(f"{name} is no handler, so it receives no message")
+            node = node or next(iter(steps.order_arguments(name, reading.args)), None)
+        classes = steps.resolve_pattern(pattern)
+        if node not in (None, ...) and name != "lose":
+            if not matches(receiver := self.variables.get_node(node), pattern.get("dst", ...)):
+                raise LogError(f"the node is {receiver}, but the message is for {abridge(pattern['dst'])}")
+            pattern = {**pattern, "dst": receiver}
+        view = Execution(self.context, state.delta)
+        found = list(steps.list_deliveries(view, name, classes, pattern))
+        if reading.action != name:
+            found = [step for step in found if fits_label(step.label(), str(reading.action))]
+        if self.defers_repeats and len(found) > 1 and self.context.network.may_duplicate:
+            network = self.context.network
+            fresh = [step for step in found if network.count(view, network.intern(step.args[-1]))]
+            if 0 < len(fresh) < len(found):
+                self.has_deferred_repeats, found = True, fresh
+        if self.touched is not None:
+            self.lacked_message |= not found
+            self.had_open_receipt |= any(_is_open(step.args[-1], pattern) for step in found)
+        if not found and self.mismatches is not None:
+            others = [step.args[-1] for step in steps.list_deliveries(view, name, classes, {})]
+            handler = abridge(reading.action or "any handler")
+            subject = describe(pattern) if "type" in pattern else f"a message for {handler}"
+            suffix = f" to {abridge(pattern['dst'])}" if "type" not in pattern and "dst" in pattern else ""
+            place = " at the head of a channel" if self.context.network.kind.is_ordered else ""
+            text = f"{subject}{suffix} is not in flight{place}"
+            self._reject(state, explain_missing_message(pattern, others, text))
+        return found
+
+    def _apply_batch(self, state: State, reading: Reading, node: Node | None, where: Location) -> list[State]:
+        """Apply a reading that lists the messages of a batch handler."""
+        patterns = cast("Sequence[Facts]", reading.receives)
+        for pattern in patterns:
+            self.steps.resolve_pattern(pattern)
+        names = [name for name in self.steps.handlers if name in self.steps.fixed]
+        if not names or reading.action not in (None, *names):
+            raise LogError("receives is a list, which needs a handler of batches; give one message instead")
+        is_batch = partial(matches_in_any_order, logged=patterns)
+        given = reading.choices
+        choices = {**given, "batch": is_batch} if isinstance(given, Mapping) else (is_batch, *given)
+        self.had_open_receipt = True
+        return [
+            after
+            for name in ([reading.action] if reading.action else names)
+            for after in self._apply_one(
+                state, replace(reading, action=name, receives=None, choices=choices, assign=None), where
+            )
+        ]
+
+    # -- taking a step
+
+    def _take(
+        self, state: State, step: Instance, reading: Reading, owner: Node | None, where: Location
+    ) -> Iterator[State]:
+        """Yield the successors by one step that agree with the reading."""
+        actor = get_actor(step)
+        checks_sends = self._complete_sends and step.kind != "fault"
+        if checks_sends and not self._has_shown_sends(state, [actor]):
+            return
+        for run in self._execute(state, step, reading.choices):
+            note_sends(run, actor)
+            if checks_sends or reading.sends:
+                senders = list_senders(run, actor)
+                if checks_sends and not self._has_shown_sends(state, senders[1:]):
+                    continue
+                if not self._match_sends(state, run.delta, reading.sends, [owner, *senders], step):
+                    continue
+                is_logged = reading is not _ANY_STEP and not isinstance(reading, SavedStep)
+                if self._sends_are_inline and is_logged and self._omits_a_send(state, step, run, senders):
+                    continue
+            changed = _list_changed(run)
+            is_hidden = reading is _ANY_STEP
+            copies = {cell: run.delta[cell] for cell in changed if type(cell) is Envelope}
+            move = Move(step, where, is_hidden, run.old, run.picks, run.chosen, copies, run.recorded, changed)
+            after = State(run.delta, Path(move, state.path), self._add_liberties(state, move, run))
+            if not self._holds(after, owner, reading.after, Stage.AFTER, (state, step, run)):
+                continue
+            violated = self.invariants.check_change(state.delta, run.delta, changed)
+            if not self._is_violated(violated, state.delta, after, where):
+                self.taken.add(step.name)
+                yield after
+
+    def _add_liberties(self, state: State, move: Move, run: Execution) -> Liberties:
+        """Return the liberties of a run after one more step."""
+        liberties, step, network = state.liberties, cast("Instance", move.step), self.context.network
+        if move.is_hidden:
+            liberties = add_liberty(liberties, Liberty.HIDDEN_STEPS, step.name)
+        elif run.picks and run.has_guessed:
+            liberties = add_liberty(liberties, Liberty.GUESSED_CHOICES, step.name)
+        if run.skipped is None and step.kind != "fault":
+            liberties = add_liberty(liberties, Liberty.DUPLICATED_MESSAGES, type(step.args[-1]).__name__)
+        elif run.skipped:
+            liberties = add_liberty(liberties, Liberty.SKIPPED_MESSAGES, count=run.skipped)
+        for message in run.sent if self._counts_copies else ():
+            if network.count(run, network.intern(message)) > 1:
+                liberties = add_liberty(liberties, Liberty.UNMERGED_MESSAGES, type(message).__name__)
+        return liberties
+
+    def _execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
+        """Yield a run of the step for each allowed combination of choices in which it is enabled."""
+        untried: list[Iterator[tuple[int, ...]]] = [iter([()])]
+        while untried:
+            if (picks := next(untried[-1], None)) is None:
+                untried.pop()
+                continue
+            self._poll()
+            run = Execution(self.context, dict(state.delta), picks, choices)
+            is_enabled = self._run(state, step, run)
+            untried += [_extend_picks(*alternatives) for alternatives in run.untried]
+            if is_enabled and (not choices or self._has_chosen(state, step, run, choices)):
+                yield run
+
+    def _run(self, state: State, step: Instance, run: Execution) -> bool:
+        if self.mismatches is not None or self.touched is not None:
+            run.reads = set()
+        try:
+            with running(run):
+                try:
+                    step.perform(cast(Any, run))
+                except Disabled as disabled:
+                    if self.mismatches is not None:
+                        self._reject(state, explain_disabled(step, run, disabled))
+                    raise
+        except Disabled:
+            return False
+        finally:
+            self._note_owners(run)
+        return True
+
+    def _has_chosen(
+        self, state: State, step: Instance, run: Execution, choices: Sequence[Any] | Facts
+    ) -> bool:
+        """Return whether a run has made all the choices that the log shows."""
+        if isinstance(choices, Mapping):
+            unmade = [name for name in choices if name not in run.choice_names]
+        else:
+            unmade = [describe(value) for value in choices[len(run.picks) :]]
+        if unmade:
+            text = f"{step.label()} makes no choice of {abridge(unmade[0])}"
+            self._reject(state, Mismatch(Stage.CHOICE, text, matched=len(run.picks)))
+        return not unmade
+
+    def _note_owners(self, run: Execution) -> None:
+        if self.touched is not None:
+            budgets = self.context.model.layout.budgets.values()
+            cells = (*(run.reads or ()), *filter(is_variable, run.old))
+            self.touched.update(getattr(cell, "owner", None) for cell in cells if cell not in budgets)
+
+    # -- comparing with the log
+
+    def _has_shown_sends(self, state: State, senders: Sequence[Node | None]) -> bool:
+        """Return whether the log has shown all messages of the last steps of these nodes."""
+        for sender in senders:
+            if unshown := list_unshown(self.context, state.delta, [sender]):
+                text = f"{sender} sent {describe(unshown[0])} in the model"
+                self._reject(state, Mismatch(Stage.SENDS, f"{text}, but the log goes on without showing it"))
+                return False
+        return True
+
+    def _omits_a_send(self, state: State, step: Instance, run: Execution, senders: list[Node | None]) -> bool:
+        unshown = list_unshown(self.context, run.delta, senders) if run.sent else []
+        if unshown:
+            text = f"{step.label()} sends {describe(unshown[0])} in the model, but the log does not show it"
+            self._reject(state, Mismatch(Stage.SENDS, text))
+        return bool(unshown)
+
+    def _match_sends(
+        self,
+        state: State,
+        delta: Cells,
+        sends: Facts | Sequence[Facts],
+        senders: Sequence[Node | None],
+        step: Instance | None,
+    ) -> bool:
+        """Remove the logged messages from the unshown ones. Without `src`, any of `senders` may be meant."""
+        if not sends:
+            return True
+        for pattern in sorted(sends, key=len, reverse=True) if isinstance(sends, list | tuple) else [sends]:
+            self.steps.resolve_pattern(pattern := cast("Facts", pattern))
+            is_named = pattern.get("src") not in (None, ...)
+            meant = [self.variables.get_node(pattern["src"])] if is_named else list(dict.fromkeys(senders))
+            if not show_send(self.context, delta, pattern, meant):
+                subject = step.label() if step else f"the last step of {meant[0] or 'any node'}"
+                unshown = list_unshown(self.context, delta, meant)
+                self._reject(state, explain_unsent(subject, pattern, unshown))
+                return False
+        return True
+
+    def _holds(
+        self,
+        state: State,
+        node: Node | None,
+        facts: Facts | None,
+        stage: Stage,
+        cause: tuple[State, Instance, Execution] | None = None,
+    ) -> bool:
+        """Return whether a state has the logged values. `cause` is the step that has just led to it.
+
+        The entries of tables that the log omits are added to the state's liberties, so it must not be shared.
+        """
+        if not facts:
+            return True
+        delta, shared, plain = state.delta, self.context.base.cells, self.variables.plain_cells[node]
+        for matched, (path, logged) in enumerate(facts.items()):
+            if (cell := plain.get(path)) is not None and self.touched is None:
+                actual = delta[cell] if cell in delta else shared[cell]
+                if actual is logged or (type(actual) is type(logged) is int and actual == logged):
+                    continue
+            accessor = self.variables.find(node, path)
+            if self.touched is not None:
+                self.touched.add(accessor.owner)
+            if (actual := accessor.read(delta)) is not logged and not matches(actual, logged):
+                if self.mismatches is not None:
+                    when = f"after {cause[1].label()}, " if cause else ""
+                    text = explain_fact(accessor, actual, logged, when)
+                    details = describe_reads(*cause[1:]) if cause else ()
+                    mismatch = Mismatch(stage, text, details, accessor.cells, matched=matched)
+                    self._reject(cause[0] if cause else state, mismatch)
+                return False
+            if type(actual) is dict and isinstance(logged, Mapping) and len(logged) < len(actual):
+                self._note_partial_table(state, accessor, actual, logged)
+        return True
+
+    def _note_partial_table(
+        self, state: State, table: Accessor, actual: dict[Any, Any], logged: Facts
+    ) -> None:
+        count = len(actual) - len(logged)
+        state.liberties = add_liberty(state.liberties, Liberty.UNSHOWN_ENTRIES, table.name, count)
+        if table.cells and table.name not in self.omitted_entries:
+            declared = table.read(self._declared_values)
+            changed = (name for name, value in actual.items() if value != declared.get(name))
+            if any(not any(matches(name, shown) for shown in logged) for name in changed):
+                self.omitted_entries[table.name] = self.where
+
+    def _is_violated(
+        self, violated: Instance | None, before: Cells | None, after: State, where: Location
+    ) -> bool:
+        if violated is not None:
+            self.first_violation = self.first_violation or (violated.name, where)
+            if self.mismatches is not None:
+                finding = self.invariants.explain(violated, before, after.delta)
+                self._reject(after, Mismatch(Stage.PROPERTY, f"{violated.name} is violated", finding=finding))
+        return violated is not None
+
+    def _reject(self, state: State, mismatch: Mismatch) -> None:
+        if self.mismatches is not None:
+            self.mismatches.append(replace(mismatch, state=state))
+
+
+def _extend_picks(picks: tuple[int, ...], options: Sequence[int]) -> Iterator[tuple[int, ...]]:
+    return ((*picks, option) for option in options)
+
+
+def _list_changed(run: Execution) -> list[Any]:
+    """Return the cells that a run may have changed."""
+    delta = run.delta
+    return [
+        cell
+        for cell, old in run.old.items()
+        if (new := delta[cell]) is not old
+        and not (type(new) is type(old) and type(new) in ATOMS and new == old)
+    ]
+
+
+def _is_open(message: Message, pattern: Facts) -> bool:
+    """Return whether a pattern says nothing about some field of a message."""
+    return "type" not in pattern or any(
+        pattern.get(field.name, pattern.get(f"len({field.name})", ...)) is ... for field in fields(message)
+    )

@@ -1,0 +1,146 @@
+"""Incremental checking of safety properties along a run.
+
+An invariant that held before a step still holds if the step changed nothing that it has ever read. So it is
+evaluated only after such a change. Step properties are evaluated for every step.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.properties import MONITORED
+from dscheck.checker.notation.run import current_run, running
+from dscheck.checker.rules.instances import monitor_instances, predicate_instances
+from dscheck.checker.traces.evidence import format_arguments
+from dscheck.checker.traces.explain import explain
+from dscheck.checker.traces.finding import Finding
+from dscheck.trace_validation.semantics.execution import Context, Inspection
+from dscheck.trace_validation.semantics.network import Envelope
+from dscheck.trace_validation.semantics.state import is_variable
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.trace_validation.semantics.state import Cell, Cells
+
+
+CHECKED_KINDS: Final = ("always", "every_step", "linearizable")
+"""The kinds of properties that are checked by default."""
+SELECTABLE_KINDS: Final = (*CHECKED_KINDS, "lemma", "sequentially_consistent")
+
+
+class Invariants:
+    """The selected safety properties of a model."""
+
+    def __init__(self, context: Context, names: Collection[str]) -> None:
+        self._context = context
+        selected = list(predicate_instances(context.model, names))
+        self._of_steps = [one for one in selected if one.kind == "every_step"]
+        self._of_states = [one for one in selected if one.kind != "every_step"]
+        self._of_states += monitor_instances(context.monitored)
+        self._readers: defaultdict[Cell, set[int]] = defaultdict(set)
+
+    def check_start(self, delta: Cells) -> Instance | None:
+        """Return an invariant that an initial state violates."""
+        return self._check_state(range(len(self._of_states)), delta)
+
+    def check_change(self, before: Cells | None, after: Cells, changed: Iterable[Cell]) -> Instance | None:
+        """Return a property that a change violates. `before` is None if it is no step of the model."""
+        affected: set[int] = set()
+        for cell in changed:
+            if readers := self._readers.get(type(cell.message) if type(cell) is Envelope else cell):
+                affected |= readers
+        if affected and (violated := self._check_state(sorted(affected), after)):
+            return violated
+        for instance in self._of_steps if before is not None else ():
+            with running(Inspection(self._context, after, instance.name, before)) as run:
+                if not instance.perform(cast(Any, run)):
+                    return instance
+        return None
+
+    def _check_state(self, indexes: Iterable[int], delta: Cells) -> Instance | None:
+        run = Inspection(self._context, delta, "")
+        with running(run):
+            for index in indexes:
+                instance = self._of_states[index]
+                run.property, run.reads = instance.name, (reads := set[Any]())
+                holds = instance.perform(cast(Any, run))
+                for cell in reads:
+                    self._readers[cell].add(index)
+                if not holds:
+                    return instance
+        return None
+
+    def explain(self, instance: Instance, before: Cells | None, after: Cells) -> Finding:
+        """Describe the violation of a property."""
+        if instance.kind in MONITORED:
+            return Finding(instance.kind, instance.name, format_arguments(instance))
+        earlier = before if instance.kind == "every_step" else None
+        with running(Inspection(self._context, after, instance.name, earlier)):
+            reasons = explain(instance.source, self._context.model, *instance.args)
+        return Finding(instance.kind, instance.name, format_arguments(instance), reasons)
+
+
+class _MemoizedProperty(property):
+    """Replaces a property in its class. It behaves the same in every other run than that of an invariant."""
+
+    def __init__(self, cls: type, name: str) -> None:
+        self._cls, self._name, self._original = cls, name, vars(cls)[name]
+        super().__init__(self._original.fget, self._original.fset, self._original.fdel)
+        self._results: dict[int, tuple[Cells, Any]] = {}
+        """By the id of the owner: the values that the last call read, and its result."""
+
+    def __get__(self, owner: Any, cls: type | None = None) -> Any:
+        run = current_run()
+        # Only invariants of one state collect their reads, so `before` cannot be involved.
+        if owner is None or type(run) is not Inspection or run.reads is None or run.has_copies:
+            return self._original.__get__(owner, cls)
+        inputs, result = self._results.get(id(owner), ({}, None))
+        if not inputs or any(run.get(cell) is not value for cell, value in inputs.items()):
+            return self._compute(run, owner)
+        run.reads.update(inputs)
+        return result.copy()
+
+    def _compute(self, run: Inspection, owner: Any) -> Any:
+        outer, reads = run.reads, set[Any]()
+        assert outer is not None
+        run.reads = reads
+        try:
+            result = self._original.fget(owner)
+        finally:
+            run.reads = outer
+            outer |= reads
+        if type(result) not in (set, frozenset):
+            self.uninstall()
+        elif all(map(is_variable, reads)):
+            self._results[id(owner)] = {cell: run.get(cell) for cell in reads}, result.copy()
+        return result
+
+    def install(self) -> None:
+        type.__setattr__(self._cls, self._name, self)
+
+    def uninstall(self) -> None:
+        type.__setattr__(self._cls, self._name, self._original)
+
+
+@contextmanager
+def memoize_derived_sets(model: Model) -> Iterator[None]:
+    """Memoize the properties of the model's and its nodes' classes within the block."""
+    classes = {cls for owner in (model, *model.layout.nodes) for cls in type(owner).__mro__}
+    replacements = [
+        _MemoizedProperty(cls, name)
+        for cls in classes - {*Model.__mro__, *Node.__mro__}
+        for name, member in vars(cls).items()
+        if type(member) is property
+    ]
+    try:
+        for replacement in replacements:
+            replacement.install()
+        yield
+    finally:
+        for replacement in replacements:
+            replacement.uninstall()

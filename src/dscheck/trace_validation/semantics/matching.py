@@ -1,0 +1,182 @@
+"""Comparison of a model's values with the values in a log, which are usually JSON data."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping, Sequence, Set
+from dataclasses import is_dataclass
+from decimal import Decimal
+from enum import Enum
+from typing import Any, Final
+
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.values import format_value, key
+from dscheck.common.formatting import shorten
+from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.semantics.large_values import LongItems
+
+ATOMS: Final = frozenset((type(None), bool, int, str))
+_NUMBERS: Final = (int, float)
+NUMBER: Final = re.compile(r"[-+]?[0-9]++(\.[0-9]*+)?([eE][-+]?[0-9]{1,3})?")
+_INDEX: Final = re.compile(r"-?\d{1,18}")
+_MAX_WIDTH: Final = 160
+
+
+class _Missing:
+    def __repr__(self) -> str:
+        return "missing"
+
+
+MISSING: Final = _Missing()
+"""The value of an item that does not exist. Nothing matches it."""
+
+
+def matches(actual: Any, logged: Any) -> bool:
+    """Return whether a log's value describes a value of the model."""
+    if actual is logged:
+        return True
+    kind = type(logged)
+    if kind is type(actual) and kind in ATOMS:
+        return bool(actual == logged) or (kind is str and logged == repr(actual))
+    if actual is MISSING:
+        return False
+    if kind is dict:
+        return _matches_mapping(actual, logged)
+    if logged is ...:
+        return True
+    if (
+        isinstance(actual, Enum)
+        and kind in ATOMS
+        and (logged == actual.name or matches(actual.value, logged))
+    ):
+        return True
+    if kind is str:
+        return _matches_text(actual, logged)
+    if isinstance(logged, Mapping):
+        return _matches_mapping(actual, logged)
+    if isinstance(logged, list | tuple | Set):
+        return _matches_items(actual, logged)
+    if kind in _NUMBERS and type(actual) in _NUMBERS:
+        return bool(actual == logged)
+    if callable(logged) and not isinstance(logged, type):
+        return bool(logged(actual))
+    return kind is type(actual) and not isinstance(actual, Node) and key(actual) == key(logged)
+
+
+def _matches_text(actual: Any, text: str) -> bool:
+    """Compare a value that is no string with a text from a trace, a table or logfmt."""
+    if type(actual) is frozenset:
+        return _matches_set_text(actual, text)
+    if type(actual) in _NUMBERS and NUMBER.fullmatch(text):
+        return bool(actual == (float(text) if type(actual) is float else Decimal(text)))
+    if actual is None or type(actual) is bool:
+        return text.lower() in (str(actual).lower(), json.dumps(actual))
+    return text == format_value(actual)
+
+
+def _matches_set_text(members: frozenset[Any], text: str) -> bool:
+    """Compare a set with its text in a trace, whose order depends on the set's declaration."""
+    remaining, rest = sorted(map(format_value, members), key=len, reverse=True), f"{text[1:-1]}, "
+    while first := next((member for member in remaining if rest.startswith(f"{member}, ")), None):
+        remaining.remove(first)
+        rest = rest[len(first) + 2 :]
+    return text[:1] + text[-1:] == "{}" and not remaining and rest == ("" if members else ", ")
+
+
+def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:
+    """Compare the listed entries of a table, or the listed fields of a record."""
+    if isinstance(actual, dict):
+        return all(matches(get_item(actual, name), value) for name, value in logged.items())
+    return (is_dataclass(actual) or hasattr(actual, "_fields")) and find_difference(actual, logged) is None
+
+
+def _matches_items(actual: Any, logged: Sequence[Any] | Set[Any]) -> bool:
+    if not isinstance(actual, list | tuple | frozenset) or len(actual) != len(logged):
+        return False
+    if isinstance(actual, frozenset) or isinstance(logged, Set):
+        return matches_in_any_order(list(actual), list(logged))
+    return all(map(matches, actual, logged))
+
+
+def matches_in_any_order(actual: Sequence[Any], logged: Sequence[Any]) -> bool:
+    """Return whether the items can be paired so that each pair matches (bipartite matching)."""
+    if len(actual) != len(logged):
+        return False
+    if all(type(item) in ATOMS for item in (*actual, *logged)) and {*map(key, actual)} == {*map(key, logged)}:
+        return len(set(actual)) == len(actual) or sorted(map(repr, actual)) == sorted(map(repr, logged))
+    partner: dict[int, int] = {}
+
+    def augment(wanted: int, tried: set[int]) -> bool:
+        for index, item in enumerate(actual):
+            if index not in tried and matches(item, logged[wanted]):
+                tried.add(index)
+                if index not in partner or augment(partner[index], tried):
+                    partner[index] = wanted
+                    return True
+        return False
+
+    return all(augment(wanted, set()) for wanted in range(len(logged)))
+
+
+def find_difference(record: Any, pattern: Mapping[str, Any]) -> str | None:
+    """Return the first field of a pattern that a message or record does not match."""
+    names_class = "type" in pattern and not hasattr(record, "type")
+    if names_class and pattern["type"] not in (type(record), type(record).__name__):
+        return "type"
+    for name, logged in pattern.items():
+        if getattr(record, name, MISSING) is logged or (names_class and name == "type"):
+            continue
+        if not matches(get_field(record, name), logged):
+            return name
+    return None
+
+
+def get_field(record: Any, name: str) -> Any:
+    """Return a field of a message or record, or its length for `len(field)`; MISSING if there is none."""
+    value = getattr(record, name, MISSING)
+    if value is MISSING and name.startswith("len(") and name.endswith(")"):
+        return get_length(getattr(record, name[4:-1], MISSING))
+    return value
+
+
+def get_length(value: Any) -> Any:
+    return len(value) if hasattr(value, "__len__") else MISSING
+
+
+def get_item(container: Any, logged: Any) -> Any:
+    """Return the entry of a table or the item of a sequence, by a key as a log writes it."""
+    if isinstance(container, dict):
+        return next((value for name, value in container.items() if matches(name, logged)), MISSING)
+    if not (isinstance(container, list | tuple | LongItems) and _INDEX.fullmatch(logged)):
+        raise LogError(
+            f"{describe(container)} has no item [{abridge(logged)}]; only tables, lists and tuples have items"
+        )
+    return container[int(logged)] if -len(container) <= int(logged) < len(container) else MISSING
+
+
+def describe_record(record: Any) -> str:
+    """Format a record of a log on one line."""
+    if hasattr(record, "step"):  # of a saved trace
+        return "the initial state" if record.step is None else str(record.step.label)
+    return shorten(json.dumps(record, ensure_ascii=False, default=repr, skipkeys=True), 3 * _MAX_WIDTH)
+
+
+def abridge(text: object) -> str:
+    """Return a name or other text from a log or a story, shortened for a message."""
+    return shorten(str(text), _MAX_WIDTH)
+
+
+def quote(value: object) -> str:
+    """Return the `repr` of a value from a log or a story, shortened for a message."""
+    return abridge(repr(value))
+
+
+def describe(value: Any) -> str:
+    """Format a value of a model or a log for a message."""
+    if callable(value) and not isinstance(value, type | str):
+        return "a value that passes the mapping's test"
+    if isinstance(value, Mapping) and "type" in value:
+        fields = ", ".join(f"{name}={describe(part)}" for name, part in value.items() if name != "type")
+        return shorten(f"{getattr(value['type'], '__name__', value['type'])}({fields})", 3 * _MAX_WIDTH)
+    return shorten("..." if value is ... else format_value(value), _MAX_WIDTH)

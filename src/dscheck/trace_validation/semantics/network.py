@@ -1,0 +1,209 @@
+"""The messages in flight along a log, indexed by the fields that the log shows.
+
+The rules are those of the model's `NetworkKind`, with one difference.
+Losing and duplicating a message are not separate steps here. A lost message is simply never delivered; on a
+FIFO channel, later messages may skip it if the model allows losses. If the model allows duplicates, a
+delivered message can be delivered again.
+
+The network is stored in the state, which maps keys called cells to values (see `state.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.values import key
+from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, find_difference, get_field
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.model import Model
+    from dscheck.trace_validation.semantics.state import Cell, Cells
+
+_DELIVERED: Final = 1
+_COPY: Final = 2
+_UNINDEXED: Final = object()
+
+
+@dataclass(slots=True, eq=False)
+class Envelope:
+    """An interned message, used as a cell. Its value is `copies in flight * _COPY`, plus `_DELIVERED`.
+
+    The `_DELIVERED` bit is set after a delivery that may be repeated.
+    """
+
+    message: Message
+
+    @property
+    def channel(self) -> Cell:
+        """The cell with the envelopes of its FIFO channel."""
+        return "channel", self.message.src, self.message.dst
+
+    @property
+    def last_delivered(self) -> Cell:
+        """The cell with the envelope that its FIFO channel delivered last."""
+        return "delivered", self.message.src, self.message.dst
+
+
+def count_copies(held: int) -> int:
+    """Return the number of copies in flight, from the value of an envelope's cell."""
+    return held // _COPY
+
+
+class Store(Protocol):
+    """Access to the cells of one state."""
+
+    def get(self, cell: Cell) -> Any: ...
+
+    def set(self, cell: Cell, value: Any) -> None: ...
+
+
+class _MessageTable:
+    """The envelopes of one message class, with a hash index for each combination of fields looked up."""
+
+    def __init__(self) -> None:
+        self.envelopes: dict[Hashable, Envelope] = {}
+        self._indexes: dict[tuple[str, ...], dict[Hashable, list[Envelope]]] = {}
+        self._unindexed = {"type"}
+        """Fields with values that a log can write in several ways."""
+
+    def intern(self, message: Message) -> Envelope:
+        new = Envelope(message)
+        if (envelope := self.envelopes.setdefault(key(message), new)) is new:
+            for names, index in list(self._indexes.items()):
+                self._insert(envelope, names, index)
+        return envelope
+
+    def _insert(
+        self, envelope: Envelope, names: tuple[str, ...], index: dict[Hashable, list[Envelope]]
+    ) -> None:
+        tokens = tuple([_tokenize(get_field(envelope.message, name)) for name in names])
+        if _UNINDEXED in tokens:
+            self._unindexed.add(names[tokens.index(_UNINDEXED)])
+            self._indexes.pop(names, None)
+        index.setdefault(tokens, []).append(envelope)
+
+    def remove(self, envelope: Envelope) -> None:
+        del self.envelopes[key(envelope.message)]
+        for names, index in self._indexes.items():
+            tokens = tuple([_tokenize(get_field(envelope.message, name)) for name in names])
+            index[tokens].remove(envelope)
+            if not index[tokens]:
+                del index[tokens]
+
+    def find(self, pattern: Mapping[str, Any]) -> Iterable[Envelope]:
+        """Return a superset of the envelopes that match."""
+        tokens = {name: _tokenize(value) for name, value in pattern.items() if name not in self._unindexed}
+        names = tuple([name for name, token in tokens.items() if token is not _UNINDEXED])
+        if names not in self._indexes:
+            index = self._indexes[names] = {}
+            for envelope in self.envelopes.values():
+                self._insert(envelope, names, index)
+            return self.find(pattern)
+        return self._indexes[names].get(tuple([tokens[name] for name in names]), ())
+
+
+def _tokenize(value: Any) -> Hashable:
+    """Return a token that is equal for all ways of writing a simple value."""
+    if type(value) is int:
+        return value
+    if isinstance(value, Node):
+        return value.name.lower()
+    if type(value) not in ATOMS:
+        return _UNINDEXED
+    text = str(value).strip("'\"").lower()
+    if NUMBER.fullmatch(text):
+        return Decimal(text)
+    return text.replace("null", "none") if text.isprintable() and "\\" not in text else _UNINDEXED
+
+
+class Network:
+    """The semantics of a model's network, on the cells of any state."""
+
+    def __init__(self, model: Model) -> None:
+        self.kind = NETWORK_KINDS[model.network]
+        self.may_lose = "lose" in model.layout.budgets
+        self.may_duplicate = "duplicate" in model.layout.budgets
+        self.has_merged = False
+        """Whether a message was merged with an equal one in flight, and so can be received only once."""
+        self.was_inspected = False
+        """Whether the model has looked at the messages in flight, so that a loss may make a difference."""
+        self.tables: dict[type[Message], _MessageTable] = {}
+
+    def count_equal_messages(self) -> None:
+        """Keep the copies of a message apart from now on, as a real network does."""
+        self.kind = self.kind._replace(counts_copies=True)
+
+    def intern(self, message: Message) -> Envelope:
+        if (table := self.tables.get(type(message))) is None:
+            table = self.tables[type(message)] = _MessageTable()
+        return table.intern(message)
+
+    def put(self, store: Store, message: Message) -> None:
+        envelope = self.intern(message)
+        held = store.get(envelope)
+        if self.kind.is_ordered:
+            store.set(envelope.channel, (*(store.get(envelope.channel) or ()), envelope))
+        if held < _COPY or self.kind.counts_copies:
+            store.set(envelope, held + _COPY)
+        elif self.kind.removes_delivered and not self.may_duplicate:
+            self.has_merged = True
+
+    def take(self, store: Store, envelope: Envelope, position: int = 0, *, is_lost: bool = False) -> None:
+        """Remove a message, and on a FIFO channel the `position` messages before it."""
+        if not self.kind.removes_delivered:
+            return
+        flag = _DELIVERED if self.may_duplicate and not is_lost else 0
+        if self.kind.is_ordered:
+            queue = store.get(envelope.channel)
+            for skipped in queue[:position]:
+                store.set(skipped, store.get(skipped) - _COPY)
+            store.set(envelope.channel, queue[position + 1 :])
+            if self.may_duplicate:
+                store.set(envelope.last_delivered, 0 if is_lost else envelope)
+        store.set(envelope, (store.get(envelope) - _COPY) | flag)
+
+    def count(self, store: Store, envelope: Envelope) -> int:
+        """Return the number of copies in flight."""
+        return count_copies(store.get(envelope))
+
+    def list_in_flight(self, store: Store) -> list[Message]:
+        """Return the distinct messages in flight."""
+        envelopes = (envelope for table in self.tables.values() for envelope in table.envelopes.values())
+        return [envelope.message for envelope in envelopes if self.count(store, envelope)]
+
+    def list_positions(self, store: Store, envelope: Envelope, *, is_exact: bool) -> list[int | None]:
+        """Return the `position` of each way to deliver a message; None for repeating its last delivery.
+
+        With `is_exact`, losses and duplicates are steps of their own, as in a search.
+        """
+        held = store.get(envelope)
+        if not self.kind.is_ordered:
+            return [0] if held >= _COPY else [None] if held and not is_exact else []
+        queue = store.get(envelope.channel) or ()
+        reachable = queue if self.may_lose and not is_exact and held >= _COPY else queue[:1]
+        is_repeatable = not is_exact and store.get(envelope.last_delivered) is envelope
+        return [
+            *[index for index, one in enumerate(reachable) if one is envelope][:1],
+            *[None] * is_repeatable,
+        ]
+
+    def find(self, classes: Iterable[type[Message]], pattern: Mapping[str, Any]) -> Iterator[Envelope]:
+        """Yield the known messages of these classes that match, whether in flight or not, newest first."""
+        for message_class in classes:
+            if table := self.tables.get(message_class):
+                for envelope in reversed(list(table.find(pattern))):
+                    if find_difference(envelope.message, pattern) is None:
+                        yield envelope
+
+    def release(self, base: Cells, cells: Cells) -> None:
+        """Forget the messages among `cells` that are gone. Call this only if `base` is the only state."""
+        for cell, value in cells.items():
+            if type(cell) is Envelope and not value:
+                del base[cell]
+                self.tables[type(cell.message)].remove(cell)

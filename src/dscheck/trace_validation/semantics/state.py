@@ -1,0 +1,182 @@
+"""States as differences from a shared base, so that a step costs only what it touches.
+
+A state maps cells to values. A cell is the `Place` of a variable, the `Collection` of a set (whose value is
+the frozenset of its members' places), or a part of the network. A cell that is not stored holds 0.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, field
+from random import Random
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from dscheck.checker.notation.run import Collection, Place
+from dscheck.checker.notation.sequences import Items
+from dscheck.checker.notation.values import key
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.operations import Event
+    from dscheck.checker.rules.instances import Instance
+    from dscheck.trace_validation.semantics.liberties import Liberties
+
+Cell = Any
+Cells = dict[Cell, Any]
+
+
+class Location(NamedTuple):
+    """A line of a log."""
+
+    file: str
+    """Empty if there is only one."""
+    line: int
+
+    def __str__(self) -> str:
+        return f"{self.file}, line {self.line:,}" if self.file else f"line {self.line:,}"
+
+
+@dataclass(slots=True)
+class Move:
+    """A step of a run, or an assignment from the log."""
+
+    step: Instance | None
+    where: Location
+    """The line of the log that it belongs to, or that it comes before."""
+    is_hidden: bool
+    old: Cells
+    """The previous value of each cell that it wrote."""
+    picks: Sequence[int] = ()
+    chosen: Sequence[Any] = ()
+    copies: Cells = field(default_factory=dict)
+    """The new value of each message's cell that it wrote."""
+    recorded: Sequence[Event] = ()
+    changed: Sequence[Cell] = ()
+
+
+@dataclass(slots=True)
+class Path:
+    """The moves that led to a state, as a linked list from the last one."""
+
+    move: Move
+    parent: Path | None
+    earlier_writes: dict[Cell, Move] | None = None
+    """Where the list was cut: the last move before that changed each variable."""
+
+    def __iter__(self) -> Iterator[Path]:
+        link: Path | None = self
+        while link is not None:
+            yield link
+            link = link.parent
+
+    def find_last_write(self, cells: Sequence[Cell]) -> Move | None:
+        """Return the last move that changed one of the cells."""
+        for link in self:
+            if any(cell in link.move.changed for cell in cells):
+                return link.move
+            if link.earlier_writes:
+                return next(
+                    (move for cell, move in reversed(link.earlier_writes.items()) if cell in cells), None
+                )
+        return None
+
+    def cut(self, length: int) -> None:
+        """Drop all but the last `length` moves."""
+        links = list(self)[length - 1 :]
+        if len(links) > 1:
+            writes = dict(links[-1].earlier_writes or {})
+            for link in links[:0:-1]:
+                for cell in filter(is_variable, link.move.changed):
+                    writes.pop(cell, None)  # keeps the entries in the order of the moves
+                    writes[cell] = link.move
+            links[0].parent, links[0].earlier_writes = None, writes
+
+
+@dataclass(slots=True)
+class State:
+    """The cells in which a state may differ from the base, and the path to it."""
+
+    delta: Cells
+    path: Path | None = None
+    liberties: Liberties = field(default_factory=dict)
+
+    def copy(self) -> State:
+        """Return the same state, whose liberties can be replaced. The delta is shared."""
+        return State(self.delta, self.path, self.liberties)
+
+
+def is_variable(cell: Cell) -> bool:
+    return isinstance(cell, Place | Collection)
+
+
+def decode(cell: Cell, value: Any) -> Any:
+    """Return the value of a variable's cell as a plain value, a frozenset or a list."""
+    if isinstance(cell, Collection):
+        return frozenset(place.key for place in value)
+    return list(value.items) if isinstance(value, Items) else value
+
+
+@dataclass
+class Base:
+    """The values that the current states share. While `is_undoable`, changes can be undone."""
+
+    cells: Cells
+    is_undoable: bool = False
+    _trail: list[tuple[Cells, int]] = field(default_factory=list)
+    _fingerprint: int = 0
+    _tokens: dict[Hashable, int] = field(default_factory=dict)
+    _random: Random = field(default_factory=lambda: Random(0))
+
+    def get(self, state: State, cell: Cell) -> Any:
+        return state.delta[cell] if cell in state.delta else self.cells.get(cell, 0)
+
+    def fingerprint(self, delta: Cells) -> int:
+        """Return a 128-bit Zobrist hash of a state. Hashes are comparable until `forget` is called."""
+        fingerprint = self._fingerprint
+        for cell, value in delta.items():
+            if value is not (shared := self.cells.get(cell, 0)):
+                fingerprint ^= self._get_token(cell, value) ^ self._get_token(cell, shared)
+        return fingerprint
+
+    def _get_token(self, cell: Cell, value: Any) -> int:
+        identity = cell, _identify(cell, value)
+        if (token := self._tokens.get(identity)) is None:
+            token = self._tokens[identity] = self._random.getrandbits(128)
+        return token
+
+    def absorb(self, states: Sequence[State]) -> Cells:
+        """Move the cells on which all the states agree into the base, and return them."""
+        first, *others = states
+        common = first.delta
+        for other in others:
+            common = {cell: value for cell, value in common.items() if _agrees(other.delta, cell, value)}
+        if self.is_undoable:
+            self._trail.append(({cell: self.cells.get(cell, 0) for cell in common}, self._fingerprint))
+            self._fingerprint = self.fingerprint(common)
+        self.cells.update(common)
+        for state in states:
+            state.delta = {c: value for c, value in state.delta.items() if c not in common} if others else {}
+        return common
+
+    def mark(self) -> int:
+        """Return the point to which `undo` returns."""
+        self.is_undoable = True
+        return len(self._trail)
+
+    def undo(self, mark: int) -> None:
+        while len(self._trail) > mark:
+            cells, self._fingerprint = self._trail.pop()
+            self.cells.update(cells)
+
+    def forget(self) -> None:
+        """Free what `undo` and `fingerprint` have stored."""
+        self.is_undoable = False
+        self._trail.clear()
+        self._tokens.clear()
+
+
+def _identify(cell: Cell, value: Any) -> Hashable:
+    return key(value) if isinstance(cell, Place) else value or 0
+
+
+def _agrees(delta: Cells, cell: Cell, value: Any) -> bool:
+    return cell in delta and (delta[cell] is value or _identify(cell, delta[cell]) == _identify(cell, value))
