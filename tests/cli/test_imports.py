@@ -16,7 +16,7 @@ atexit.register(lambda: print(*sys.modules, file=sys.stderr))
 from dscheck.cli import main
 main()
 """
-HEAVY = ("numpy", "networkx", "rich", "z3", "pyarrow", "pandas")
+HEAVY = ("numpy", "networkx", "z3", "pyarrow", "pandas")
 """Packages that take longer to import than a small check takes to run."""
 PICTURES = (
     "dscheck.common.html",
@@ -37,9 +37,9 @@ MODELS = ("dscheck.checker.notation", "dscheck.checker.rules", "dscheck.checker.
         ("--help", (*HEAVY, *PICTURES, *HISTORIES, *MODELS, "dscheck.cli.commands.explore")),
         ("explore two_phase_commit --nodes 2", (*HEAVY, *PICTURES, *HISTORIES, "xml", "tempfile")),
         ("explore two_phase_commit --nodes 2 --engine symbolic", (*HEAVY, *PICTURES, *HISTORIES)),
-        ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "rich", "z3", *HISTORIES)),
+        ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "z3", *HISTORIES)),
         ("models", (*HEAVY, *PICTURES, *HISTORIES)),
-        ("prove voting --nodes 2", ("numpy", "networkx", "rich", *HISTORIES)),
+        ("prove voting --nodes 2", ("numpy", "networkx", *HISTORIES)),
         ("verify run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS)),
         ("stats run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS, "dscheck.consistency")),
     ],

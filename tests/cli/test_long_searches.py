@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import click
 import pytest
 
 from command import dscheck
@@ -47,3 +48,15 @@ def test_long_search_prints_progress_into_a_pipe(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(progress, "show", lambda *args, **named: (show(*args, **named), interrupt()))
     result = dscheck("explore", "raft", "--nodes", 5)
     assert (result.exit_code, " in frontier" in result.stderr) == (3, True)
+
+
+def test_progress_on_a_terminal_stays_in_one_row_and_is_erased(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
+    with progress.progress_line(None, lambda counters: "x" * int(counters["length"])) as update:
+        assert update is not None
+        update({"length": 200})
+        update({"length": 2})
+    rows = click.unstyle(capsys.readouterr().err).split("\r")
+    assert rows == ["", "x" * 79, "xx".ljust(79), " " * 79, ""]

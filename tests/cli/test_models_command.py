@@ -85,7 +85,7 @@ def test_small_search_uses_few_imports_and_little_memory() -> None:
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     *_, modules, kilobytes = done.stdout.splitlines()
-    assert not {"rich", "networkx", "asyncio"} & set(modules.split())
+    assert not {"networkx", "asyncio"} & set(modules.split())
     assert int(kilobytes) < 80_000
 
 
@@ -96,3 +96,11 @@ def test_help_lists_commands_and_exit_codes() -> None:
     assert "3 undecided" in output
     assert dscheck("nonsense").exit_code == 2
     assert dscheck("--version").output.startswith("dscheck ")
+
+
+def test_help_says_where_to_start_and_groups_commands_by_task() -> None:
+    output = dscheck("--help").output
+    parts = ["Where to start:", "Check a design:", "\n  explore ", "Check a history of", "\n  verify "]
+    assert sorted(parts, key=output.index) == parts
+    assert "Each parameter of MODEL is an option" in dscheck("explore", "--help").output
+    assert "Output:" not in dscheck("new", "--help").output

@@ -1,10 +1,21 @@
-"""Out-of-range option values exit with code 2 and state the allowed range, instead of crashing."""
+"""Options: their ranges, their synonyms, and their agreement with the Python functions."""
 
 from __future__ import annotations
 
+from inspect import signature
+from typing import Any
+
+import click
 import pytest
 
 from command import dscheck
+from dscheck import explore, mutate, prove, verify
+from dscheck.checker.mutation.mutate import MutationRequest
+from dscheck.checker.search.proof.proof import ProofRequest
+from dscheck.checker.search.request import Request, RunOptions
+from dscheck.cli import main
+from dscheck.cli.options.common import request_options
+from dscheck.consistency.request import Request as VerifyRequest
 
 HUGE = ("-1", "nan", "inf", "1e400", str(2**64), str(10**30), "9" * 5000)
 OPTIONS = {
@@ -59,3 +70,38 @@ def test_huge_node_count_is_rejected() -> None:
     refused = dscheck("explore", "two_phase_commit", "--nodes", 2**31)
     assert refused.exit_code == 4
     assert "is not a valid number of nodes" in refused.output
+
+
+@pytest.mark.parametrize(
+    ("function", "request_type"),
+    [
+        (explore, Request),
+        (explore, RunOptions),
+        (prove, ProofRequest),
+        (mutate, MutationRequest),
+        (verify, VerifyRequest),
+    ],
+)
+def test_a_function_has_the_options_and_defaults_of_its_request(function: Any, request_type: type) -> None:
+    command = request_options(request_type)(click.Command("derived"))
+    keywords = signature(function).parameters
+    for name, default in command.make_context("derived", []).params.items():
+        assert default == keywords[name].default or (default, keywords[name].default) == ((), None), name
+
+
+@pytest.mark.parametrize(
+    ("commands", "flags", "value"),
+    [
+        ("explore mutate sweep", ("--workers", "--jobs"), "3"),
+        ("explore mutate graph", ("--states", "--limit"), "3"),
+        ("verify stats convert follow", ("--format", "--from"), "csv"),
+    ],
+)
+def test_synonyms_set_the_same_option(commands: str, flags: tuple[str, str], value: str) -> None:
+    for name in commands.split():
+        command = main.get_command(None, name)
+        first, second = (
+            command.make_context(name, [flag, value], resilient_parsing=True).params for flag in flags
+        )
+        assert first == second
+        assert value in map(str, first.values())

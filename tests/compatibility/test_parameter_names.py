@@ -93,7 +93,8 @@ def test_an_object_separates_parameter_and_option():
 def test_later_flags_go_to_the_model(name):
     model = model_with(name)
     assert result_of("explore", f"--{name}", 3, model)["covered"]["states"] == 4
-    assert "has 3 states" in dscheck("graph", model, f"--{name}=2").output
+    if name != "limit":  # `graph` has always had that flag
+        assert "has 3 states" in dscheck("graph", model, f"--{name}=2").output
     assert list(result_of("prove", model, f"--{name}", 3)["model"]["params"].values()) == [3]
     assert f"--dscheck-{name}" in dscheck("explore", model, "--help").output
     result_of("explore", model, f"--{name}", 5, "--states", 2, "--dscheck-checkpoint", "kept")
@@ -114,3 +115,13 @@ def test_a_switch_does_not_swallow_the_model_or_the_mutant():
 def test_a_sweep_sets_the_parameter(name, flag):
     table = result_of("sweep", model_with(name), flag, "2,3", "--jobs", 1)
     assert [one["result"]["covered"]["states"] for one in table["searches"]] == [3, 4]
+
+
+def test_a_synonym_does_not_capture_a_parameter():
+    assert "has 3 states" in dscheck("graph", model_with("states"), "--states", 2).output
+    for name in ("jobs", "limit"):
+        assert result_of("explore", model_with(name), f"--{name}", 3)["model"]["params"] == {name: 3}
+    for command, name, value in [("mutate", "limit", 3), ("mutate", "jobs", 3), ("sweep", "workers", [3])]:
+        context = main.get_command(None, command).make_context(command, [model_with(name), f"--{name}=3"])
+        assert context.params[f"model_{name}"] == value
+        assert context.params["workers"] is context.params.get("states") is None

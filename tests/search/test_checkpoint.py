@@ -286,7 +286,7 @@ def test_empty_files_are_reported_as_damaged(tmp_path: Path) -> None:
 def test_unusable_folders_and_options_are_refused(tmp_path: Path) -> None:
     assert "contains no search; start one with" in dscheck("resume", tmp_path).output
     walks = dscheck("explore", "raft", "--walks", 10, "--checkpoint", tmp_path)
-    assert "--checkpoint and --disk need an explicit search" in walks.output
+    assert "--checkpoint needs an exhaustive explicit search" in walks.output
     (tmp_path / "file").touch()
     nowhere = dscheck("explore", "raft", "--checkpoint", tmp_path / "file" / "kept")
     assert f"cannot write a checkpoint in {tmp_path / 'file' / 'kept'}: " in nowhere.output

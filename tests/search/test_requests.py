@@ -20,7 +20,7 @@ from ladder_models import Greets, Ladder
         ({"time": -1.0}, "time=-1.0: write a number above 0"),
         ({"memory": 0}, "memory=0"),
         ({"audit": "some"}, 'write "sample", "all" or "none"'),
-        ({"walks": 3, "depth": 3}, "depth and states do not apply to random walks"),
+        ({"walks": 3, "depth": 3}, "depth does not apply to random walks"),
     ],
 )
 def test_invalid_options_are_refused(arguments: dict[str, Any], message: str) -> None:

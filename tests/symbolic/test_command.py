@@ -49,11 +49,14 @@ def test_exit_codes(code: int, args: list[object]) -> None:
 @pytest.mark.parametrize(
     ("args", "advice"),
     [
-        (["--layers"], "--layers and --no-layers need --engine symbolic or auto"),
-        ([*SYMBOLIC, "--walks", "3"], "--walks needs the explicit engine; omit --engine symbolic"),
+        (["--layers"], "--layers needs --engine symbolic; an explicit search is always breadth-first"),
+        (
+            [*SYMBOLIC, "--walks", "3"],
+            "--walks needs the explicit engine; leave out --engine symbolic or --walks",
+        ),
         (
             [*SYMBOLIC, "--no-layers", "--depth", "3"],
-            "--depth needs a breadth-first search; omit --no-layers",
+            "--depth needs a breadth-first search; leave out --no-layers or --depth",
         ),
     ],
 )

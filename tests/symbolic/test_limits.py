@@ -232,11 +232,11 @@ def test_inconsistent_reads_are_detected_after_the_warm_up(
     ("arguments", "message"),
     [
         ({"engine": "magic"}, 'write "explicit", "symbolic" or "auto"'),
-        ({"layers": True}, 'layers=... is for engine="symbolic"'),
-        ({"layers": False}, 'layers=... is for engine="symbolic"'),
-        ({"engine": "symbolic", "layers": False, "depth": 3}, "leave out layers=False or depth="),
-        ({"engine": "symbolic", "walks": 3}, 'leave out engine="symbolic", or walks'),
-        ({"engine": "auto", "walks": 3}, 'leave out engine="auto", or walks'),
+        ({"layers": True}, 'layers=True needs engine="symbolic"'),
+        ({"layers": False}, 'layers=False needs engine="symbolic"'),
+        ({"engine": "symbolic", "layers": False, "depth": 3}, "leave out layers=False or depth"),
+        ({"engine": "symbolic", "walks": 3}, 'leave out engine="symbolic" or walks'),
+        ({"engine": "auto", "walks": 3}, 'leave out engine="auto" or walks'),
     ],
 )
 def test_invalid_options_are_refused(arguments: dict[str, Any], message: str) -> None:

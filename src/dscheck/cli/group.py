@@ -32,24 +32,34 @@ from dscheck.common.version import version
 
 _ARGUMENTS: Final = "dscheck.arguments"
 """The key in `Context.meta` of the arguments as they were typed."""
-_COMMANDS: Final = {
-    "conform": "Test a program with runs that cover a model.",
-    "convert": "Convert a history to another format.",
-    "explore": "Check the properties of a model in all reachable states.",
-    "follow": "Check that the log of an implementation is a run of a model.",
-    "graph": "Render the state graph of a small model.",
-    "matrix": "Show which anomalies the isolation levels of real databases permit.",
-    "models": "List the models of the catalogue, or describe one.",
-    "mutate": "Put small bugs into a model, and list those that no property catches.",
-    "new": "Create a model file from a model of the catalogue.",
-    "prove": "Prove the invariants of a model by induction.",
-    "record": "Run a workload against a real system and record its history.",
-    "replay": "Replay a saved counterexample.",
-    "resume": "Resume a search from its checkpoint.",
-    "stats": "Show the throughput and latencies of a history.",
-    "sweep": "Check models over a range of parameter values.",
-    "verify": "Check a history for linearizability, serializability and other levels.",
+_COMMANDS_BY_TASK: Final = {
+    "Check a design": {
+        "models": "List the models of the catalogue, or describe one.",
+        "new": "Create a model file from a model of the catalogue.",
+        "explore": "Check the properties of a model in all reachable states.",
+        "resume": "Resume a search from its checkpoint.",
+        "replay": "Replay a saved counterexample.",
+        "graph": "Render the state graph of a small model.",
+        "sweep": "Check models over a range of parameter values.",
+        "prove": "Prove the invariants of a model by induction.",
+        "mutate": "Put small bugs into a model, and list those that go undetected.",
+    },
+    "Check a history of operations": {
+        "verify": "Check a history for linearizability or another consistency level.",
+        "stats": "Show the throughput and latencies of a history.",
+        "convert": "Convert a history to another format.",
+    },
+    "Test a real database": {
+        "record": "Run a workload against a real system and record its history.",
+        "matrix": "Show which anomalies the isolation levels of real databases permit.",
+    },
+    "Compare an implementation with its model": {
+        "follow": "Check that the log of an implementation is a run of a model.",
+        "conform": "Test a program with runs that cover a model.",
+    },
 }
+_COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() for item in commands.items()))
+"""The summary of each command, by name."""
 
 
 class LazyGroup(click.Group):
@@ -87,8 +97,9 @@ class LazyGroup(click.Group):
         return super().resolve_command(ctx, [name or typed, *rest])
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl(list(_COMMANDS.items()))
+        for task, commands in _COMMANDS_BY_TASK.items():
+            with formatter.section(task):
+                formatter.write_dl(list(commands.items()))
 
     def main(  # type: ignore[override]
         self, args: Sequence[str] | None = None, *, standalone_mode: bool = True, **extra: Any
@@ -148,13 +159,8 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
     except click.exceptions.Exit:
         raise
     except click.ClickException as error:
-        show(
-            (
-                Line("plain", line)
-                for line in _redact(ctx, _format_usage_error(error)).rstrip("\n").split("\n")
-            ),
-            err=True,
-        )
+        text = _redact(ctx, _format_usage_error(error)).rstrip("\n")
+        show([Line("plain", line) for line in text.split("\n")], err=True)
         ctx.exit(error.exit_code)
     except DscheckError as error:
         show([Line("bad", _redact(ctx, line)) for line in error.format_lines()], err=True)
@@ -236,4 +242,11 @@ def _show_version(ctx: click.Context, _: click.Parameter, is_requested: bool) ->
     help="Show the version and exit.",
 )
 def main() -> None:
-    """A model checker and history checker for distributed systems."""
+    """A model checker and history checker for distributed systems.
+
+    \b
+    Where to start:
+      dscheck explore two_phase_commit   check a model of the catalogue
+      dscheck new my_protocol.py         write a model of your own
+      dscheck verify run.jsonl           check a history that you have
+    """

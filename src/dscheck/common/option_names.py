@@ -17,14 +17,16 @@ def format_keyword(name: str, value: str) -> str:
     """Format an option as a keyword argument: `order="time"`, `truncated=True`, `columns`."""
     if not value:
         return name
-    if value == "True":
-        return f"{name}=True"
+    if value in ("True", "False"):
+        return f"{name}={value}"
     return f'{name}=["{value}"]' if name in _LIST_OPTIONS else f'{name}="{value}"'
 
 
 def format_flag(name: str, value: str) -> str:
-    """Format an option as it is typed in a shell: `--order time`, `--truncated`, `--max-line`."""
+    """Format an option as it is typed in a shell: `--order time`, `--truncated`, `--no-layers`."""
     flag = f"--{name.replace('_', '-')}"
+    if value == "False":
+        return f"--no-{flag[2:]}"
     return flag if value in ("", "True") else f"{flag} {value}"
 
 

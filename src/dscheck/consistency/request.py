@@ -4,27 +4,65 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Annotated, Any
 
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.cluster import Cluster
+from dscheck.common.options import (
+    ALLOW_VACUOUS,
+    CLUSTER,
+    MEMORY,
+    STRICT,
+    TIME,
+    Option,
+)
 from dscheck.histories.reading import Source
 from dscheck.specifications.specification import Specification
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """What to check, and within which limits. `verify` describes the fields."""
+    """What to check, and within which limits."""
 
-    model: str | Specification | None = None
-    consistency: Sequence[str] = ()
-    initial: Any = None
-    time: float | None = None
-    memory: int | None = None
-    disk: Source | None = None
-    cluster: str | Cluster | None = None
-    allow_vacuous: bool = False
-    strict: bool = False
+    model: Annotated[
+        str | Specification | None,
+        Option(
+            "Checks", "text", "Data type, such as cas-register, queue or ./mine.py:Spec.  [default: detected]"
+        ),
+    ] = None
+    consistency: Annotated[
+        Sequence[str],
+        Option(
+            "Checks",
+            "text",
+            "Check only this level, such as linearizable or postgres:repeatable-read; repeatable.  "
+            "[default: all applicable levels]",
+            metavar="LEVEL",
+            is_repeatable=True,
+        ),
+    ] = ()
+    initial: Annotated[
+        Any,
+        Option(
+            "Checks",
+            "text",
+            "Initial value of every key, as JSON; or unknown, for a log that begins in mid-run.",
+            metavar="VALUE",
+        ),
+    ] = None
+    time: Annotated[float | None, TIME] = None
+    memory: Annotated[int | None, MEMORY] = None
+    disk: Annotated[
+        Source | None,
+        Option(
+            "Limits",
+            "folder",
+            "Check linearizability of a history that does not fit in memory, using DIR for temporary files.",
+        ),
+    ] = None
+    cluster: Annotated[str | Cluster | None, CLUSTER] = None
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
+    strict: Annotated[bool, STRICT] = False
     reader_options: Mapping[str, Any] = field(default_factory=dict)
     """The options of `read` that were given."""
 

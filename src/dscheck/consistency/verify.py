@@ -14,6 +14,7 @@ from dscheck.common.account import Account
 from dscheck.common.cluster import Cluster
 from dscheck.common.interrupts import interruptible, reraise_interrupt
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.call_forms import CallForm, check_in_form, detect_call_form
@@ -109,16 +110,10 @@ def verify(
             operations, or the history is invalid.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set, or while a file is read into memory.
     """
-    request = Request(
-        model=model,
+    request = from_arguments(
+        Request,
+        locals(),
         consistency=[consistency] if isinstance(consistency, str) else consistency,
-        initial=initial,
-        time=time,
-        memory=memory,
-        disk=disk,
-        cluster=cluster,
-        allow_vacuous=allow_vacuous,
-        strict=strict,
         reader_options={name: value for name, value in options.items() if value is not None},
     )
     with size_limits(max_line, max_size):

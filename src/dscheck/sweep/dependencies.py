@@ -90,7 +90,7 @@ def _is_called_by_model() -> bool:
         and (package := str(frame.f_globals.get("__name__")).partition(".")[0]) in sys.stdlib_module_names
     ):
         frame = frame.f_back
-    return frame is not None and package not in ("dscheck", "click", "rich", "__main__")
+    return frame is not None and package not in ("dscheck", "click", "__main__")
 
 
 def _is_tracked(path: Path) -> bool:

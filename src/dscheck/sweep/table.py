@@ -12,13 +12,23 @@ from functools import partial
 from itertools import compress
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.common.account import Account, Exercise
 from dscheck.common.cluster import connected
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.option_names import qualify_flag
+from dscheck.common.options import (
+    ALLOW_VACUOUS,
+    CLUSTER,
+    DEPTH,
+    MEMORY,
+    STRICT,
+    TIME,
+    WORKERS,
+    Option,
+)
 from dscheck.common.resources import default_workers
 from dscheck.common.stored import SWEEP
 from dscheck.common.text import Line
@@ -184,32 +194,42 @@ def _get_account(result: dict[str, Any]) -> Account:
     return Account.from_json(result.get("account", {}))
 
 
-def run_searches(
-    table: SweepTable,
-    *,
-    depth: int | None,
-    time: float | None,
-    memory: int | None,
-    jobs: int | None,
-    cluster: str | None,
-    into: Path | None,
-    allow_vacuous: bool,
-    strict: bool,
-) -> Iterator[Line]:
+@dataclass(frozen=True, kw_only=True)
+class SweepRequest:
+    """The options of a sweep. The limits apply to each search."""
+
+    mutants: Annotated[bool, Option("Checks", "flag", "Also check every mutant of each model.")] = False
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
+    strict: Annotated[bool, STRICT] = False
+    depth: Annotated[int | None, DEPTH] = None
+    time: Annotated[float | None, TIME] = None
+    memory: Annotated[int | None, MEMORY] = None
+    workers: Annotated[int | None, WORKERS] = None
+    cluster: Annotated[str | None, CLUSTER] = None
+    into: Annotated[
+        Path | None,
+        Option(
+            "Output", "folder", "Cache results in DIR, and skip a search if its source files are unchanged."
+        ),
+    ] = None
+
+
+def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
     """Run the table's searches and yield its heading and rows in order. Results are cached in `into`."""
-    limits = {"depth": depth, "time": time, "memory": memory}
+    limits = {"depth": request.depth, "time": request.time, "memory": request.memory}
+    into = request.into
     flags = [f"--{name}={Decimal(str(value)):f}" for name, value in limits.items() if value is not None]
-    flags += [qualify_flag("--allow-vacuous")] if allow_vacuous else []
+    flags += [qualify_flag("--allow-vacuous")] if request.allow_vacuous else []
     if into is not None:
         into.mkdir(parents=True, exist_ok=True)
-    with connected(cluster) as machines:
-        jobs = min(jobs or (machines.cores if machines else default_workers()), len(table.cells))
+    with connected(request.cluster) as machines:
+        jobs = min(request.workers or (machines.cores if machines else default_workers()), len(table.cells))
         runner = ClusterRunner(machines) if machines else LocalRunner(jobs)
         yield table.format_heading()
         with ThreadPoolExecutor(jobs) as pool, closing(runner):
             try:
                 for result, is_reused in _map_in_order(
-                    pool, partial(_run_cell, runner, flags, into, strict=strict), table.cells
+                    pool, partial(_run_cell, runner, flags, into, strict=request.strict), table.cells
                 ):
                     yield table.add(result, is_reused=is_reused)
             finally:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import closing
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from os import PathLike
 from time import monotonic
-from typing import Any
+from typing import Annotated, Any
 
 from dscheck.checker.mutation.cluster import check_on_cluster, require_importable
 from dscheck.checker.mutation.outcome import Mutant, Mutation
@@ -17,12 +17,76 @@ from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.exploration import Progress
-from dscheck.checker.search.request import Audit, Engine, Symmetry, model_parameters_first, resolve_model
+from dscheck.checker.search.request import (
+    AUDIT,
+    DEADLOCK,
+    DISK,
+    ENGINE,
+    LAYERS,
+    PROPERTIES,
+    STATES,
+    SYMMETRY,
+    Audit,
+    Engine,
+    Symmetry,
+    build_request,
+    model_parameters_first,
+    resolve_model,
+)
 from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
+from dscheck.common.options import (
+    ALLOW_VACUOUS,
+    CLUSTER,
+    DEPTH,
+    MEMORY,
+    STRICT,
+    TIME,
+    WORKERS,
+    from_arguments,
+    require_positive,
+)
 from dscheck.common.resources import default_workers
+
+
+@dataclass(frozen=True, kw_only=True)
+class MutationRequest:
+    """The options of `mutate`."""
+
+    properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
+    deadlock: Annotated[bool | None, DEADLOCK] = None
+    audit: Annotated[Audit, AUDIT] = "sample"
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
+    strict: Annotated[bool, STRICT] = False
+    engine: Annotated[Engine, ENGINE] = "explicit"
+    layers: Annotated[bool | None, LAYERS] = None
+    symmetry: Annotated[Symmetry, SYMMETRY] = "off"
+    depth: Annotated[int | None, DEPTH] = None
+    states: Annotated[
+        int | None,
+        STATES._replace(
+            help="Stop each search as undecided after N states.  "
+            "[default: 10 times the states of the unchanged model, plus 1,000]"
+        ),
+    ] = None
+    time: Annotated[float | None, TIME] = None
+    memory: Annotated[int | None, MEMORY] = None
+    disk: Annotated[str | PathLike[str] | None, DISK] = None
+    workers: Annotated[int | None, WORKERS] = None
+    cluster: Annotated[str | Cluster | None, CLUSTER] = None
+
+    def __post_init__(self) -> None:
+        check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        require_positive(self, "workers")
+
+    @property
+    def search_options(self) -> dict[str, Any]:
+        """The options that are passed on to `explore` for each search."""
+        return {
+            name: value for name, value in vars(self).items() if name not in ("strict", "workers", "cluster")
+        }
 
 
 @interruptible
@@ -79,16 +143,13 @@ def mutate(
         DscheckError: the model is invalid or has no source, or the cluster cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
-    start, instance = monotonic(), resolve_model(model, params, mutate)
-    if workers is not None and workers < 1:
-        raise ValueError(f"workers={workers!r}: write a number above 0, or None for one per core")
+    properties = None if properties is None else tuple(properties)
+    options = from_arguments(MutationRequest, locals()).search_options
+    start = monotonic()
+    instance = resolve_model(model, params, mutate)
+    build_request(type(instance), options)  # refuses conflicting options before a cluster starts
     if cluster is not None:
         require_importable(instance)
-    options: dict[str, Any] = {"depth": depth, "states": states, "time": time, "memory": memory, "disk": disk}
-    options |= {"deadlock": deadlock, "properties": None if properties is None else tuple(properties)}
-    options |= {"engine": engine, "layers": layers, "symmetry": symmetry}
-    options |= {"audit": audit, "allow_vacuous": allow_vacuous}
     with connected(cluster) as machines:
         trial = Trial(
             instance, options, workers=workers, progress=progress, raise_on_interrupt=raise_on_interrupt

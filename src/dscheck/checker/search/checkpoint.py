@@ -14,6 +14,7 @@ from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
+from dscheck.common.option_names import format_option
 from dscheck.common.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
 from dscheck.common.text import escape_unprintable
 from dscheck.common.version import version
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
 
 SCHEMA: Final = CHECKPOINT.schema
-DEFAULT_INTERVAL_SECONDS: Final = 600.0
 """Time between checkpoints, and thus the most work that a crash can lose."""
 _ENCODING: Final = 2
 _MANIFEST_SHAPE: Final = {
@@ -216,6 +216,15 @@ def storage_options(
         raise CheckpointError(f"cannot store states in {location}: {error}") from None
 
 
+def require_resumable(request: Request) -> None:
+    """Raise CheckpointError unless this kind of search can be saved."""
+    if request.engine != "explicit" or request.walks is not None:
+        raise CheckpointError(
+            f"{format_option('checkpoint')} needs an exhaustive explicit search; "
+            f"leave out {format_option('engine')} and {format_option('walks')}"
+        )
+
+
 @contextmanager
 def open_checkpoint(folder: Path, interval: float, model: Model, request: Request) -> Iterator[Checkpoint]:
     """Create or open the checkpoint of a search, and lock it.
@@ -223,8 +232,7 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
     Raises:
         CheckpointError: the folder belongs to another search, or another process is using it.
     """
-    if request.engine != "explicit" or request.walks is not None:
-        raise CheckpointError("checkpoints need an explicit search: leave out engine=... and walks=...")
+    require_resumable(request)
     with wrap_write_errors(folder):
         folder.mkdir(parents=True, exist_ok=True)
         lock_file = folder / "lock"

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
-from functools import partial
 from os import PathLike
 from pathlib import Path
 from typing import Any, Final
@@ -13,38 +12,50 @@ from typing import Any, Final
 from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.checker.search.checkpoint import (
-    DEFAULT_INTERVAL_SECONDS,
-    Checkpoint,
-    open_checkpoint,
-)
+from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
 from dscheck.checker.search.exploration import Exploration, Progress
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.race import race
 from dscheck.checker.search.reduction.view import resolve_engine
 from dscheck.checker.search.request import (
+    DEFAULT_INTERVAL_SECONDS,
     Audit,
     Engine,
     Request,
+    RunOptions,
     Symmetry,
+    build_request,
     model_parameters_first,
     resolve_model,
 )
 from dscheck.checker.search.result import Result
 from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
 from dscheck.checker.search.worker_pool import WorkerPool
-from dscheck.common.account import check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.garbage import collect_garbage_rarely
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, Limits
-from dscheck.common.resources import default_memory, default_workers
+from dscheck.common.options import from_arguments
+from dscheck.common.resources import default_workers
 
-_RESERVED: Final = (
-    *("depth", "states", "time", "memory", "workers", "walks", "length", "seed", "audit", "deadlock"),
-    *("properties", "coverage", "engine", "layers", "progress"),
-)
+_RESERVED: Final = [
+    "depth",
+    "states",
+    "time",
+    "memory",
+    "workers",
+    "walks",
+    "length",
+    "seed",
+    "audit",
+    "deadlock",
+    "properties",
+    "coverage",
+    "engine",
+    "layers",
+    "progress",
+]
 """The original options. Never add one: that would break models with a parameter of its name."""
 
 
@@ -131,71 +142,59 @@ def explore(
         DscheckError: the model is invalid, or the checkpoint, cluster or symmetry cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    check_strictness(strict=strict, allow_vacuous=allow_vacuous)
+    arguments = dict(locals())
     model = resolve_model(model, params, explore)
-    request = Request(
-        depth=depth,
-        states=states,
-        time=time,
-        memory=default_memory() if memory is None else memory,
-        walks=walks,
-        length=length,
-        seed=seed,
-        audit=audit,
-        deadlock=_checks_deadlock_by_default(model) if deadlock is None else deadlock,
-        properties=None if properties is None else tuple(properties),
-        coverage=coverage,
-        engine=engine,
-        layers=layers,
-        symmetry=symmetry,
-        direct=direct,
-        disk=None if disk is None else str(disk),
-        cluster=cluster is not None,
-        allow_vacuous=allow_vacuous,
-        strict=strict,
-    )
+    request = build_request(type(model), arguments)
     request = resolve_engine(model, request, has_checkpoint=checkpoint is not None)
     request = fit_engine_to_formulas(model, request)
-    opener = None if checkpoint is None else partial(open_checkpoint, Path(checkpoint), checkpoint_interval)
     with connected(cluster) as machines, collect_garbage_rarely():
-        pool, threads = (WorkerPool(machines, workers, memory), None) if machines else (None, workers)
-        run = partial(_explore, workers=threads or default_workers(), checkpoint_opener=opener, pool=pool)
-        search = partial(race, explore=run) if request.engine == "auto" else run
-        start = partial(search, model, request, progress=progress)
-        result = raise_if_interrupted(start) if raise_on_interrupt else start()
+        pool = WorkerPool(machines, workers, memory) if machines else None
+        search = _Search(from_arguments(RunOptions, arguments), pool)
+        if raise_on_interrupt:
+            result = raise_if_interrupted(lambda: search.run(model, request, progress))
+        else:
+            result = search.run(model, request, progress)
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
 
 
-def _checks_deadlock_by_default(model: Model) -> bool:
-    return bool(model.declared("ends")) or model.breaks == "deadlock"
+class _Search:
+    """Runs a request on this machine's threads, or on the `pool` of a cluster."""
 
+    def __init__(self, options: RunOptions, pool: WorkerPool | None) -> None:
+        self._options, self._pool = options, pool
+        # On a cluster, `workers` counts the pool's processes, not this machine's threads.
+        self._threads = options.workers if options.workers and pool is None else default_workers()
 
-def _explore(
-    model: Model,
-    request: Request,
-    progress: Progress | None,
-    *,
-    workers: int,
-    checkpoint_opener: Callable[[Model, Request], AbstractContextManager[Checkpoint]] | None,
-    pool: WorkerPool | None,
-) -> Result:
-    """Search with one engine. If an advisory property fails, search again without it.
+    def run(self, model: Model, request: Request, progress: Progress | None) -> Result:
+        if request.engine == "auto":
+            return race(model, request, self._run_engine, progress)
+        return self._run_engine(model, request, progress)
 
-    A model that applies `is` to values is searched again without direct runs.
-    """
-    with checkpoint_opener(model, request) if checkpoint_opener else nullcontext() as checkpoint:
-        model = checkpoint.model if checkpoint else model
-        failed = checkpoint.failed_properties if checkpoint else []
-        budget = Budget(Limits(seconds=request.time, memory=request.memory))
-        while True:
-            current = omit_properties(model, request, failed)
-            exploration = Exploration(model, current, budget, workers, checkpoint, pool)
-            result = exploration.run(progress)
-            if exploration.needs_tracked_runs:
-                request = replace(request, direct="off")
-            elif (name := find_failed(model, request, result.finding)) is not None:
-                failed = [*failed, name]
-            else:
-                return result
-            if checkpoint is not None:
-                checkpoint.restart_without(failed)
+    def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
+        """Search with one engine. If an advisory property fails, search again without it.
+
+        A model that applies `is` to values is searched again without direct runs.
+        """
+        with self._open_checkpoint(model, request) as checkpoint:
+            model = checkpoint.model if checkpoint else model
+            failed = checkpoint.failed_properties if checkpoint else []
+            budget = Budget(Limits(seconds=request.time, memory=request.memory))
+            while True:
+                current = omit_properties(model, request, failed)
+                exploration = Exploration(model, current, budget, self._threads, checkpoint, self._pool)
+                result = exploration.run(progress)
+                if exploration.needs_tracked_runs:
+                    request = replace(request, direct="off")
+                elif (name := find_failed(model, request, result.finding)) is not None:
+                    failed = [*failed, name]
+                else:
+                    return result
+                if checkpoint is not None:
+                    checkpoint.restart_without(failed)
+
+    def _open_checkpoint(self, model: Model, request: Request) -> AbstractContextManager[Checkpoint | None]:
+        if self._options.checkpoint is None:
+            return nullcontext()
+        return open_checkpoint(
+            Path(self._options.checkpoint), self._options.checkpoint_interval, model, request
+        )

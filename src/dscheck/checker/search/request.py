@@ -6,13 +6,32 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import wraps
 from inspect import signature
-from typing import Any, Literal, TypeVar, cast
+from os import PathLike
+from typing import Annotated, Any, Final, Literal, TypeVar, cast
 
 from dscheck.checker.catalogue import model_class
+from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import parameters_of
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, check_strictness
+from dscheck.common.cluster import Cluster
+from dscheck.common.option_names import format_option
+from dscheck.common.options import (
+    ALLOW_VACUOUS,
+    CLUSTER,
+    DEPTH,
+    MEMORY,
+    STRICT,
+    TIME,
+    WORKERS,
+    Option,
+    OptionError,
+    from_arguments,
+    require_choice,
+    require_positive,
+)
+from dscheck.common.resources import default_memory
 
 Audit = Literal["sample", "all", "none"]
 Engine = Literal["explicit", "symbolic", "auto"]
@@ -20,29 +39,81 @@ Symmetry = Literal["on", "off", "auto"]
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
+DEFAULT_INTERVAL_SECONDS: Final = 600.0
+
+# These options are shared with other commands.
+STATES: Final = Option(
+    "Limits", "integer", "Stop as undecided after N states.", flags=("--states", "--limit")
+)
+PROPERTIES: Final = Option(
+    "Checks", "text", "Check only this property; repeatable.", flags=("--property",), is_repeatable=True
+)
+DEADLOCK: Final = Option(
+    "Checks",
+    "switch",
+    "Report a state with no enabled action as a deadlock, unless an @ends method marks it as terminal.  "
+    "[default: on if the model has an @ends method]",
+)
+AUDIT: Final = Option(
+    "Checks",
+    "choice",
+    "How many of the model's method calls to repeat, to detect undeclared state and nondeterminism.",
+)
+ENGINE: Final = Option(
+    "Engines",
+    "choice",
+    "Explicit-state search, symbolic search (decision diagrams), or both in parallel (auto).",
+)
+LAYERS: Final = Option(
+    "Engines",
+    "switch",
+    "With the symbolic engine, search breadth-first instead of using the saturation algorithm.  "
+    "[default: on with --depth]",
+)
+SYMMETRY: Final = Option("Engines", "choice", "Symmetry reduction over interchangeable nodes.")
+DISK: Final = Option("Limits", "folder", "Spill states to DIR when memory runs out.")
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """The arguments of `explore` that determine the result. None means no limit."""
+    """The options of `explore` that determine the result, which stores them. None means no limit."""
 
-    depth: int | None
-    states: int | None
-    time: float | None
-    memory: int | None
-    walks: int | None
-    length: int
-    seed: int
-    audit: Audit
-    deadlock: bool
-    properties: tuple[str, ...] | None
-    coverage: bool = False
-    engine: Engine = "explicit"
-    layers: bool | None = None
-    symmetry: Symmetry = "auto"
-    direct: Direct = "auto"
-    disk: str | None = None
+    depth: Annotated[int | None, DEPTH] = None
+    states: Annotated[int | None, STATES] = None
+    time: Annotated[float | None, TIME] = None
+    memory: Annotated[int | None, MEMORY] = None
+    walks: Annotated[
+        int | None,
+        Option("Random walks", "integer", "Simulate N random walks instead of searching exhaustively."),
+    ] = None
+    length: Annotated[int, Option("Random walks", "integer", "Steps per walk.")] = 100
+    seed: Annotated[int, Option("Random walks", "integer", "Random seed.", minimum=0)] = 0
+    audit: Annotated[Audit, AUDIT] = "sample"
+    deadlock: Annotated[bool, DEADLOCK] = False
+    properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
+    coverage: Annotated[
+        bool,
+        Option(
+            "Checks", "flag", "Report how often each action was taken, and which values each variable had."
+        ),
+    ] = False
+    engine: Annotated[Engine, ENGINE] = "explicit"
+    layers: Annotated[bool | None, LAYERS] = None
+    symmetry: Annotated[Symmetry, SYMMETRY] = "auto"
+    direct: Annotated[
+        Direct,
+        Option(
+            "Engines",
+            "choice",
+            "Run the model's methods in every state instead of caching their results by the values that they "
+            "read (footprints); auto does so where the cache rarely hits.",
+        ),
+    ] = "auto"
+    disk: Annotated[str | None, DISK] = None
     cluster: bool = False
-    allow_vacuous: bool = False
-    strict: bool = False
+    """Whether the search is distributed. The address is in `RunOptions`."""
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
+    strict: Annotated[bool, STRICT] = False
     omission: Omission | None = None
     """The properties that dscheck itself has left out of `properties`."""
 
@@ -52,44 +123,87 @@ class Request:
         return self.properties if self.omission is None else None
 
     def __post_init__(self) -> None:
-        """Raise ValueError for an invalid option or combination."""
+        """Raise OptionError for an invalid option or combination."""
         if self.depth is not None and self.depth < 0:
-            raise ValueError(f"depth={self.depth!r}: write a number of steps, or None for no limit")
-        for name in ("states", "time", "memory", "walks", "length"):
-            value = getattr(self, name)
-            if value is not None and value <= 0:
-                raise ValueError(f"{name}={value!r}: write a number above 0, or None for no limit")
-        if self.audit not in ("sample", "all", "none"):
-            raise ValueError(f'audit={self.audit!r}: write "sample", "all" or "none"')
-        if self.engine not in ("explicit", "symbolic", "auto"):
-            raise ValueError(f'engine={self.engine!r}: write "explicit", "symbolic" or "auto"')
-        for name in ("symmetry", "direct"):
-            if (value := getattr(self, name)) not in ("on", "off", "auto"):
-                raise ValueError(f'{name}={value!r}: write "on", "off" or "auto"')
+            raise OptionError(f"depth={self.depth!r}: write a number of steps, or None for no limit")
+        require_positive(self, "states", "time", "memory", "walks", "length")
+        require_choice("audit", self.audit, Audit)
+        require_choice("engine", self.engine, Engine)
+        require_choice("symmetry", self.symmetry, Symmetry)
+        require_choice("direct", self.direct, Direct)
+        check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        self._check_combinations()
+
+    def _check_combinations(self) -> None:
         if self.engine == "explicit" and self.layers is not None:
-            raise ValueError(
-                'layers=... is for engine="symbolic"; an explicit search is always breadth-first'
+            raise OptionError(
+                f"{format_option('layers', str(self.layers))} needs {format_option('engine', 'symbolic')}; "
+                "an explicit search is always breadth-first"
             )
-        if self.layers is False and self.depth is not None:
-            raise ValueError(
-                "a depth limit needs a breadth-first search: leave out layers=False or depth=..."
-            )
-        if self.layers is False and self.states is not None:
-            raise ValueError(
-                "a state limit needs a breadth-first search: leave out layers=False or states=..."
-            )
-        if self.engine != "explicit" and self.walks is not None:
-            raise ValueError(
-                f'random walks need the explicit engine: leave out engine="{self.engine}", or walks'
-            )
-        if self.disk is not None and (self.engine != "explicit" or self.walks is not None):
-            raise ValueError('disk=... needs an exhaustive explicit search: leave out engine="..." and walks')
-        if self.cluster and (self.engine != "explicit" or self.states is not None):
-            raise ValueError(
-                'a cluster needs the explicit engine and no state limit: leave out engine="..." and states'
-            )
-        if self.walks is not None and (self.depth is not None or self.states is not None):
-            raise ValueError("depth and states do not apply to random walks: write length=... instead")
+        if self.layers is False:
+            self._refuse(["depth", "states"], "needs a breadth-first search", "layers", "False")
+        if self.engine != "explicit":
+            self._refuse(["walks", "disk", "cluster"], "needs the explicit engine", "engine", self.engine)
+        if self.walks is not None:
+            self._refuse(["depth", "states", "disk"], "does not apply to random walks", "walks")
+        if self.cluster:
+            self._refuse(["states"], "does not work on a cluster", "cluster")
+
+    def _refuse(self, names: list[str], reason: str, conflicting: str, conflicting_value: str = "") -> None:
+        """Raise OptionError if one of the options in `names` is set."""
+        for name in names:
+            value = getattr(self, name)
+            if value is not None and value is not False:
+                option, other = format_option(name), format_option(conflicting, conflicting_value)
+                raise OptionError(f"{option} {reason}; leave out {other} or {option}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RunOptions:
+    """The options of `explore` that do not change the result: where the search runs, and what it saves."""
+
+    workers: Annotated[int | None, WORKERS._replace(help="Worker threads.  [default: all cores]")] = None
+    checkpoint: Annotated[
+        str | PathLike[str] | None,
+        Option("Long searches", "folder", "Save the search in DIR, for `dscheck resume DIR`."),
+    ] = None
+    checkpoint_interval: Annotated[
+        float,
+        Option(
+            "Long searches", "duration", "Time between checkpoints.", ("--checkpoint-interval", "--every")
+        ),
+    ] = DEFAULT_INTERVAL_SECONDS
+    cluster: Annotated[str | Cluster | None, CLUSTER._replace(section="Long searches")] = None
+    profile: Annotated[
+        bool, Option("Output", "flag", "Print the time that each method of the model took.")
+    ] = False
+
+
+def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
+    """Validate the arguments of `explore`, and fill in the defaults that depend on the model or the machine.
+
+    Raises:
+        OptionError: an option is out of range, or conflicts with another or with the model.
+    """
+    method_kinds = {method.kind for method in declared_in(model)}
+    deadlock = arguments["deadlock"]
+    if deadlock is None:
+        deadlock = "ends" in method_kinds or model.breaks == "deadlock"
+    request = from_arguments(
+        Request,
+        arguments,
+        deadlock=deadlock,
+        memory=default_memory() if arguments["memory"] is None else arguments["memory"],
+        properties=None if arguments["properties"] is None else tuple(arguments["properties"]),
+        disk=None if arguments["disk"] is None else str(arguments["disk"]),
+        cluster=arguments.get("cluster") is not None,
+    )
+    if request.layers is False and "bound" in method_kinds:
+        raise OptionError(
+            f"{model.__name__} has a @bound, which needs a breadth-first search; "
+            f"leave out {format_option('layers', 'False')}"
+        )
+    return request
 
 
 def resolve_model(
@@ -138,7 +252,8 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
             params = {
                 name: named.pop(name) for name in list(named) if name in declared or name not in options
             }
-            for name in sorted(params.keys() & set(reserved)):
+            if ambiguous := params.keys() & set(reserved):
+                name = min(ambiguous)
                 raise TypeError(
                     f"{name} may be an argument of {function.__name__}() or of the model: "
                     f"write {function.__name__}({cls.__name__}({name}=...))"

@@ -12,8 +12,17 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import allow_vacuous, integer_parser, parse_seconds, strict_option
-from dscheck.cli.options.models import ModelCommand, get_model, model_arguments, pop_model_params
+from dscheck.cli.options.common import (
+    integer_parser,
+    parse_seconds,
+    strictness_options,
+)
+from dscheck.cli.options.models import (
+    ModelCommand,
+    get_model,
+    model_arguments,
+    pop_model_params,
+)
 from dscheck.cli.options.sections import option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import FORCE
@@ -88,8 +97,7 @@ class ConformCommand(ModelCommand):
 @click.command(cls=ConformCommand, no_args_is_help=True, context_settings={"allow_extra_args": True})
 @model_arguments("Runs")
 @stack(*_RUN_OPTIONS)
-@allow_vacuous("Runs")
-@strict_option("Runs")
+@strictness_options("Runs")
 @_adapter(
     "--allows", is_flag=True, help="After each step, ask PROGRAM which actions and messages it would accept."
 )

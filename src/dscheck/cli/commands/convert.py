@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import Any
 
 import click
 
@@ -20,8 +20,6 @@ from dscheck.common.text import Line
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
 from dscheck.histories.writing import choose_output_format, write
-
-_FROM: Final = "--from"
 
 
 def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
@@ -38,7 +36,7 @@ def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) ->
     "source", nargs=-1, required=True, type=click.Path(exists=True, allow_dash=True, path_type=Path)
 )
 @click.argument("target", type=click.Path(dir_okay=False, path_type=Path))
-@partial(reading_options, format_flag=_FROM)
+@reading_options
 @option("Output", "--to", metavar="FORMAT", help="Format of TARGET.  [default: from its file name]")
 @option("Output", "--lossy", is_flag=True, help="Convert even if information is lost, and list the losses.")
 @option("Output", "--force", is_flag=True, help="Replace an existing TARGET, without a backup.")
@@ -65,7 +63,7 @@ def convert(
         with options_as_flags("--to"):
             check_replaceable(target, "TARGET", choose_output_format(target, to))
     with default_memory_limit():
-        history = read_history(source, format_flag=_FROM, **options)
+        history = read_history(source, format_flag="--from", **options)
     with default_memory_limit(), options_as_flags("--to"):
         losses = _write(history, target, to, lossy, force)
     summary = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"

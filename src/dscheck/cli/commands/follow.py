@@ -9,17 +9,22 @@ from typing import Any
 
 import click
 
+from dscheck.checker.search.request import PROPERTIES
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import allow_vacuous, integer_parser, strict_option, text_options
+from dscheck.cli.options.common import (
+    derive_option,
+    integer_parser,
+    strictness_options,
+    text_options,
+)
+from dscheck.cli.options.completion import complete_properties
 from dscheck.cli.options.models import (
     ModelCommand,
     get_model,
     instantiate_model,
-    limit_options,
     model_arguments,
     pop_model_params,
-    property_option,
 )
 from dscheck.cli.options.sections import option, stack
 from dscheck.cli.output.console import show
@@ -27,6 +32,7 @@ from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import format_search_progress, progress_line, progress_option
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
+from dscheck.common.options import DEPTH, MEMORY, TIME
 from dscheck.trace_validation.follow import follow as follow_model
 from dscheck.trace_validation.inputs.logs import FORMATS
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
@@ -78,7 +84,7 @@ _LOG_OPTIONS = (
         metavar="LINE",
         help="Stop after this line of the log, and show the states that the model may be in.",
     ),
-    _log("--format", type=click.Choice(FORMATS), help="Format of the logs.  [default: detected]"),
+    _log("--format", "--from", type=click.Choice(FORMATS), help="Format of the logs.  [default: detected]"),
     text_options("Logs"),
 )
 
@@ -93,9 +99,12 @@ _LOG_OPTIONS = (
     help="Search for a run with these steps instead of checking a log. Separate the steps with ';', or "
     "with '...' to allow any steps in between.",
 )
-@property_option("Checks", "Check only this invariant along the log; repeatable.")
-@allow_vacuous("Checks")
-@strict_option("Checks")
+@derive_option(
+    "properties",
+    PROPERTIES._replace(help="Check only this invariant along the log; repeatable."),
+    shell_complete=complete_properties,
+)
+@strictness_options("Checks")
 @stack(*_LOG_OPTIONS)
 @option(
     "Limits",
@@ -106,10 +115,9 @@ _LOG_OPTIONS = (
     show_default=True,
     help="Stop as undecided after trying N steps without getting further in the log.",
 )
-@option(
-    "Limits", "--depth", type=integer_parser(minimum=0), metavar="N", help="Maximum length of a story's run."
-)
-@limit_options
+@derive_option("depth", DEPTH._replace(help="Maximum length of a story's run."))
+@derive_option("time", TIME)
+@derive_option("memory", MEMORY)
 @_outputs
 @progress_option
 @click.pass_context
@@ -121,8 +129,10 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
 
     With --story, search for a shortest run that has the given steps.
     """
-    if bool(logs) == (options["story"] is not None):
-        raise click.UsageError("give either a LOG or --story" + ", not both" * bool(logs))
+    if not logs and options["story"] is None:
+        raise click.UsageError("give either a LOG or --story")
+    if logs and options["story"] is not None:
+        raise click.UsageError("give either a LOG or --story, not both")
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
     options["hidden"] = [name.strip() for text in options["hidden"] for name in text.split(",")] or None

@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Any, Final
 
 import click
 
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.pictures.dot import render_dot
+from dscheck.checker.search.request import STATES
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import integer_parser
-from dscheck.cli.options.models import ModelCommand, get_model, model_arguments, pop_model_params
-from dscheck.cli.options.sections import option
+from dscheck.cli.options.common import derive_option
+from dscheck.cli.options.models import (
+    ModelCommand,
+    get_model,
+    model_arguments,
+    pop_model_params,
+)
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import Output, Outputs
 from dscheck.common.errors import DscheckError
+from dscheck.common.options import DEPTH
 from dscheck.common.text import Line
 
-_limit: Final = partial(option, "Limits")
 _outputs: Final = Outputs(
     Output("svg", "Write the graph as SVG.", "dscheck.checker.search.pictures.svg:svg"),
     Output("dot", "Write the graph in Graphviz format.", "dscheck.checker.search.pictures.dot:render_dot"),
@@ -29,15 +33,8 @@ _outputs: Final = Outputs(
 
 @click.command(cls=ModelCommand, no_args_is_help=True)
 @model_arguments("Model")
-@_limit("--depth", type=integer_parser(minimum=0), metavar="N", help="Maximum search depth, in steps.")
-@_limit(
-    "--limit",
-    type=integer_parser(minimum=1),
-    metavar="N",
-    default=500,
-    show_default=True,
-    help="Refuse a graph of more than N states.",
-)
+@derive_option("depth", DEPTH)
+@derive_option("limit", STATES._replace(help="Refuse a graph of more than N states."), default=500)
 @_outputs
 @click.pass_context
 def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) -> None:

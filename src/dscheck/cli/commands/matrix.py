@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 
 from dscheck.checker.search.explore import explore
-from dscheck.cli.options.common import allow_vacuous, strict_option
+from dscheck.cli.options.common import strictness_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
@@ -42,8 +42,7 @@ _outputs: Final = Outputs(
 @option("Tests", "--isolation", "levels", multiple=True, help="Test only this isolation level; repeatable.")
 @option("Tests", "--times", type=click.IntRange(1, 100), default=3, show_default=True, help="Runs per test.")
 @option("Tests", "--program", metavar="PATH", help="The server's executable, or its folder.")
-@allow_vacuous("Tests")
-@strict_option("Tests")
+@strictness_options("Tests")
 @_outputs
 def matrix(
     systems: tuple[str, ...],

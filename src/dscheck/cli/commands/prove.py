@@ -3,31 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from typing import Any
 
 import click
 
+from dscheck.checker.search.proof.proof import ProofRequest
 from dscheck.checker.search.proof.prove import prove as prove_model
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import integer_parser, strict_option
 from dscheck.cli.options.models import (
     ModelCommand,
     get_model,
     instantiate_model,
-    limit_options,
     model_arguments,
+    model_request_options,
     pop_model_params,
-    property_option,
 )
-from dscheck.cli.options.sections import option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.common.formatting import format_duration
 
-_check = partial(option, "Proof")
 _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page with a diagram.", HTML),
@@ -35,31 +31,8 @@ _outputs = Outputs(
 
 
 @click.command(cls=ModelCommand, no_args_is_help=True)
-@model_arguments("Proof")
-@property_option("Proof", "Prove only this @always property; repeatable.")
-@_check(
-    "--k",
-    type=integer_parser(minimum=1),
-    metavar="N",
-    default=1,
-    show_default=True,
-    help="Depth of k-induction.",
-)
-@_check(
-    "--houdini",
-    is_flag=True,
-    help="Drop lemmas that are not inductive, and try again with the rest (Houdini).",
-)
-@_check(
-    "--search",
-    type=integer_parser(minimum=1),
-    metavar="N",
-    default=20_000,
-    show_default=True,
-    help="Before the inductive step, check the invariants in up to N reachable states.",
-)
-@strict_option("Proof")
-@limit_options
+@model_arguments("Checks")
+@model_request_options(ProofRequest)
 @_outputs
 @progress_option
 @click.pass_context

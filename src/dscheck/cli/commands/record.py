@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from dscheck.cli.options.common import allow_vacuous, parse_seconds, strict_option
+from dscheck.cli.options.common import parse_seconds, strictness_options
 from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import write_text
@@ -159,8 +159,7 @@ _OPTIONS: Final = (
     ),
     _output("--verify", is_flag=True, help="Also check the history and write an HTML report."),
     _output("--verbose", is_flag=True, help="With --verify, show the table of all levels that were checked."),
-    allow_vacuous("Output"),
-    strict_option("Output"),
+    strictness_options("Output"),
 )
 
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from functools import partial
 from itertools import product
-from pathlib import Path
 from typing import Any, Final
 
 import click
@@ -14,26 +12,21 @@ import click
 from dscheck.checker.notation.model import Model
 from dscheck.cli.loading import is_reference, load
 from dscheck.cli.options.common import (
-    PREFIX,
-    allow_vacuous,
-    cluster_option,
-    integer_parser,
-    model_options,
-    strict_option,
+    request_options,
 )
 from dscheck.cli.options.completion import complete_models
-from dscheck.cli.options.models import limit_options
+from dscheck.cli.options.models import PREFIX, model_options
 from dscheck.cli.options.name_conflicts import merge_options
-from dscheck.cli.options.sections import Option, SectionedCommand, option
+from dscheck.cli.options.sections import SectionedCommand, SectionedOption
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.common.options import from_arguments
 from dscheck.common.text import Line
-from dscheck.sweep.table import SweepCell, SweepTable, run_searches
+from dscheck.sweep.table import SweepCell, SweepRequest, SweepTable, run_searches
 
 _MODELS: Final = "dscheck.models"
 """The key in `Context.meta` of the model classes, by their names as typed."""
 _MAX_RANGE_LENGTH: Final = 10_000
-_limit: Final = partial(option, "Limits")
 _outputs: Final = Outputs(Output("json", "Write the table as JSON.", JSON))
 
 
@@ -55,7 +48,7 @@ class SweepCommand(SectionedCommand):
         return merge_options(self, super().get_params(ctx), list(added.values()))
 
 
-def _accept_value_list(model_option: Option) -> Option:
+def _accept_value_list(model_option: SectionedOption) -> SectionedOption:
     """Make a parameter's option take a list of values. If it is omitted, each model uses its own default."""
     model_option.default, model_option.show_default = None, False
     if not model_option.is_flag:
@@ -84,34 +77,17 @@ def _make_list_parser(value_type: click.ParamType[Any]) -> Callable[[str], list[
 
 @click.command(cls=SweepCommand, no_args_is_help=True)
 @click.argument("names", metavar="MODEL...", nargs=-1, required=True, shell_complete=complete_models)
-@option("Checks", "--mutants", is_flag=True, help="Also check every mutant of each model.")
-@allow_vacuous("Checks")
-@strict_option("Checks")
-@_limit("--depth", type=integer_parser(minimum=0), metavar="N", help="Maximum search depth, in steps.")
-@limit_options
-@_limit(
-    "--jobs",
-    type=integer_parser(minimum=1, maximum=1024),
-    metavar="N",
-    help="Number of parallel searches.  [default: one per core]",
-)
-@cluster_option("Limits")
-@option(
-    "Output",
-    "--into",
-    type=click.Path(file_okay=False, path_type=Path),
-    metavar="DIR",
-    help="Cache results in DIR, and skip a search if its source files are unchanged.",
-)
+@request_options(SweepRequest)
 @_outputs
 @click.pass_context
-def sweep(ctx: click.Context, /, names: tuple[str, ...], mutants: bool, **options: Any) -> None:
+def sweep(ctx: click.Context, /, names: tuple[str, ...], **options: Any) -> None:
     """Check each MODEL with all combinations of the given parameter values, such as --nodes 3,5 --terms 1..3.
 
     The verdicts are printed as a table. Each model must hold in every combination, and each mutant must be
     caught in at least one.
     """
     output_files = _outputs.pop_files(options)
+    request = from_arguments(SweepRequest, options)
     classes: Mapping[str, type[Model]] = ctx.meta[_MODELS]
     for name in names:
         if name not in classes:
@@ -120,16 +96,14 @@ def sweep(ctx: click.Context, /, names: tuple[str, ...], mutants: bool, **option
     params = {name.removeprefix(PREFIX): options.pop(name) for name in param_keys}
     value_lists = {name: _as_list(values) for name, values in params.items() if values is not None}
     table = SweepTable(
-        [cell for name in names for cell in _build_cells(name, classes[name], value_lists, mutants)]
+        [cell for name in names for cell in _build_cells(name, classes[name], value_lists, request.mutants)]
     )
     use_stderr = _outputs.uses_stdout(output_files)
     try:
-        for row in run_searches(table, **options):
+        for row in run_searches(table, request):
             show([row], err=use_stderr)
     except KeyboardInterrupt:
-        advice = (
-            "repeat the command to resume" if options["into"] else "use `--into DIR` to make it resumable"
-        )
+        advice = "repeat the command to resume" if request.into else "use `--into DIR` to make it resumable"
         show([Line("note", f"searches done: {len(table.results)} of {len(table.cells)}; {advice}")], err=True)
         raise
     show(table.format_footer(), err=use_stderr)

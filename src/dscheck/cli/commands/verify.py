@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
-from dataclasses import replace
-from functools import partial
+from dataclasses import fields, replace
 from itertools import chain
 from pathlib import Path
 from typing import Any, Final
@@ -14,13 +12,16 @@ import click
 from click.shell_completion import CompletionItem
 
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import allow_vacuous, cluster_option, parse_seconds, parse_size, strict_option
+from dscheck.cli.options.common import (
+    request_options,
+)
 from dscheck.cli.options.histories import options_as_flags, reading_options, show_warnings
-from dscheck.cli.options.sections import SectionedCommand, option, stack
+from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, VERIFICATION_JUNIT, Output, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -35,9 +36,6 @@ from dscheck.consistency.verify import run
 from dscheck.histories.formats.encoding import from_json, parse_fraction
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
-_check: Final = partial(option, "Checks")
-_limit: Final = partial(option, "Limits")
-_MEMORY_HELP: Final = "Memory limit, such as 500M or 2G.  [default: 80% of available memory]"
 _outputs: Final = Outputs(
     Output("html", "Write an HTML report with diagrams.", HTML),
     Output("json", "Write the full result as JSON.", JSON),
@@ -78,96 +76,35 @@ def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> A
     return value
 
 
-_CHECK_OPTIONS = (
-    _check(
-        "--model",
-        metavar="NAME",
-        help="Data type, such as cas-register, queue or ./mine.py:Spec.  [default: detected]",
-    ),
-    _check(
-        "--consistency",
-        metavar="LEVEL",
-        multiple=True,
-        shell_complete=_complete_levels,
-        help="Check only this level, such as linearizable or postgres:repeatable-read; repeatable.  "
-        "[default: all applicable levels]",
-    ),
-    _check(
-        "--initial",
-        metavar="VALUE",
-        callback=_parse_initial,
-        help="Initial value of every key, as JSON; or unknown, for a log that begins in mid-run.",
-    ),
-    _check(
-        "--levels",
-        is_flag=True,
-        is_eager=True,
-        expose_value=False,
-        callback=_list_levels,
-        help="List the consistency levels, and what each database calls them.",
-    ),
-)
-
-
 @click.command(cls=SectionedCommand, no_args_is_help=True)
 @click.argument("paths", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
-@stack(*_CHECK_OPTIONS)
-@allow_vacuous("Checks")
-@strict_option("Checks")
+@request_options(
+    Request, consistency={"shell_complete": _complete_levels}, initial={"callback": _parse_initial}
+)
+@option(
+    "Checks",
+    "--levels",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_list_levels,
+    help="List the consistency levels, and what each database calls them.",
+)
 @reading_options
-@_limit(
-    "--time",
-    type=parse_seconds,
-    metavar="T",
-    help="Time limit, such as 90s, 5m or 2h. Reaching it makes the verdict undecided.",
-)
-@_limit("--memory", type=parse_size, metavar="B", help=_MEMORY_HELP)
-@_limit(
-    "--disk",
-    type=click.Path(file_okay=False, path_type=Path),
-    metavar="DIR",
-    help="Check linearizability of a history that does not fit in memory, using DIR for temporary files.",
-)
-@cluster_option("Limits")
 @option("Output", "--verbose", is_flag=True, help="Show the table of all levels that were checked.")
 @_outputs
 @click.pass_context
-def verify(
-    ctx: click.Context,
-    /,
-    paths: tuple[Path, ...],
-    model: str | None,
-    consistency: tuple[str, ...],
-    time: float | None,
-    memory: int | None,
-    disk: Path | None,
-    cluster: str | None,
-    verbose: bool,
-    **options: Any,
-) -> None:
+def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **options: Any) -> None:
     """Check the history in FILE (or in several files of one run) against consistency levels.
 
     The format and the data type are detected. The report lists the satisfied and the violated levels, and
     shows the operations that witness each violation.
     """
+    model = options["model"]
     code = [Path(f"{model.partition('.py')[0]}.py")] if model and ".py" in model else []
     output_files = _outputs.pop_files(options, inputs=[*paths, *code])
-    _check_names(model, consistency)
-    request = Request(
-        model=model,
-        consistency=consistency,
-        initial=options.pop("initial"),
-        time=time,
-        memory=memory,
-        disk=disk,
-        cluster=cluster,
-        allow_vacuous=options.pop("allow_vacuous"),
-        strict=options.pop("strict"),
-        reader_options={name: value for name, value in options.items() if value is not None},
-    )
-    if not request.is_partitioned:  # the command enforces the default even for a small file
-        request = replace(request, memory=memory or default_memory_to_check())
-    budget = Budget(Limits(seconds=time))
+    request = _build_request(options)
+    budget = Budget(Limits(seconds=request.time))
     with located_errors(), options_as_flags("--format"):
         result = run(paths, request, on_read=show_warnings)
     try:
@@ -195,11 +132,19 @@ def _may_succeed_out_of_core(result: Verification) -> bool:
     )
 
 
-def _check_names(model: str | None, levels: Sequence[str]) -> None:
-    for name in levels:
+def _build_request(options: dict[str, Any]) -> Request:
+    """Return the validated request. The options that are not among its fields are for the reader."""
+    own = {field.name for field in fields(Request)}
+    reader_options = {name: value for name, value in options.items() if name not in own and value is not None}
+    request = from_arguments(Request, options, reader_options=reader_options)
+    for name in request.consistency:
         _check_level(name)
-    if model is not None:
-        _check_model(model)
+    if isinstance(request.model, str):
+        _check_model(request.model)
+    if request.memory is None and not request.is_partitioned:
+        # unlike the Python function, the command enforces the default even for a small file
+        return replace(request, memory=default_memory_to_check())
+    return request
 
 
 def _check_level(name: str) -> None:

@@ -1,4 +1,4 @@
-"""Options for long searches, and the command line that a checkpoint stores for `dscheck resume`."""
+"""The command line that a checkpoint stores for `dscheck resume`."""
 
 from __future__ import annotations
 
@@ -6,43 +6,20 @@ import json
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
 from itertools import count, pairwise
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import click
 
 from dscheck.checker.search.checkpoint import OutdatedCheckpointError, read_checkpoint_file, wrap_write_errors
-from dscheck.cli.options.common import cluster_option, parse_seconds
 from dscheck.cli.options.models import ARGUMENTS, get_model
-from dscheck.cli.options.sections import option
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write
 from dscheck.common.option_names import qualify_flag
 from dscheck.common.stored import COMMAND
 
-_option: Final = partial(option, "Long searches")
 _COMMAND_FILE: Final = "command.json"
-
-
-def long_search_options(function: Any) -> Any:
-    """Add the options for checkpoints, disk storage and clusters to a command."""
-    folder = click.Path(file_okay=False, path_type=Path)
-    checkpoint = _option(
-        "--checkpoint", type=folder, metavar="DIR", help="Save the search in DIR, for `dscheck resume DIR`."
-    )
-    interval = _option(
-        "--checkpoint-interval",
-        "--every",
-        type=parse_seconds,
-        metavar="T",
-        default="10m",
-        show_default=True,
-        help="Time between checkpoints.",
-    )
-    disk = _option("--disk", type=folder, metavar="DIR", help="Spill states to DIR when memory runs out.")
-    return checkpoint(interval(disk(cluster_option("Long searches")(function))))
 
 
 @contextmanager
@@ -51,8 +28,12 @@ def store_command(folder: Path | None, arguments: Sequence[str]) -> Iterator[Non
 
     The file is removed again if the search refuses the folder or fails before it writes anything.
     """
-    if folder is None or (file := folder / _COMMAND_FILE).exists():
-        if folder is not None and not (folder / "search.json").exists():
+    if folder is None:
+        yield
+        return
+    file = folder / _COMMAND_FILE
+    if file.exists():
+        if not (folder / "search.json").exists():
             read_command(folder)  # raises if it is an unrelated file, on which `resume` would fail
         yield
         return

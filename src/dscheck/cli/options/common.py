@@ -1,21 +1,21 @@
-"""Parsers of option values, shared options, and the options for a model's parameters."""
+"""Click options that are derived from the fields of a request, and the parsers of their values."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Callable, Mapping
+from dataclasses import fields
+from pathlib import Path
+from typing import Annotated, Any, Final, get_args, get_origin, get_type_hints
 
 import click
 
-from dscheck.cli.options.sections import Option, option, stack
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.model import Model
-    from dscheck.checker.notation.parameters import Param
-
-PREFIX: Final = "model_"
-"""Prepended to the names of model parameters, so that they cannot collide with arguments of the search."""
+from dscheck.cli.options.sections import Decorator, option, stack
+from dscheck.common.options import (
+    ALLOW_VACUOUS,
+    STRICT,
+    Option,
+)
 
 _MAX_INTEGER: Final = 2**63 - 1
 """The largest number that the engine accepts."""
@@ -23,12 +23,77 @@ _MAX_SECONDS: Final = 10**9
 """About thirty years."""
 
 
+class OppositeFlagsError(click.UsageError):
+    """Both `--strict` and `--allow-vacuous` were given."""
+
+
+def request_options(request_type: type, **attributes: Mapping[str, Any]) -> Decorator:
+    """Return a decorator that adds a click option for each field that is annotated with an `Option`.
+
+    `attributes` has further arguments of `click.option`, such as a callback, by field name.
+    """
+    hints = get_type_hints(request_type, include_extras=True)
+    options = []
+    for field in fields(request_type):
+        if get_origin(hints[field.name]) is Annotated:
+            value_type, declaration = get_args(hints[field.name])
+            further = attributes.get(field.name, {})
+            options.append(derive_option(field.name, declaration, field.default, value_type, **further))
+    return stack(*options)
+
+
+def derive_option(
+    name: str, declaration: Option, default: Any = None, value_type: object = None, **attributes: Any
+) -> Decorator:
+    """Return a decorator that adds the click option for a declaration. Only a choice needs `value_type`."""
+    flag = name.replace("_", "-")
+    flags = declaration.flags or (f"--{flag}",)
+    match declaration.kind:
+        case "flag":
+            attributes.update(is_flag=True)
+            default = False
+        case "switch":
+            flags = (f"--{flag}/--no-{flag}",)
+            default = None
+        case "choice":
+            attributes.update(type=click.Choice(get_args(value_type)), show_default=True)
+        case "integer":
+            parser = integer_parser(declaration.minimum, declaration.maximum)
+            attributes.update(type=parser, metavar="N", show_default=True)
+        case "duration":
+            attributes.update(type=parse_seconds, metavar="T", show_default=True)
+            default = None if default is None else f"{default:g}s"
+        case "size":
+            attributes.update(type=parse_size, metavar="B")
+        case "folder":
+            attributes.update(type=click.Path(file_okay=False, path_type=Path), metavar="DIR")
+        case "text":
+            attributes.update(metavar=declaration.metavar, multiple=declaration.is_repeatable)
+            default = () if declaration.is_repeatable else default
+    if name in ("strict", "allow_vacuous"):
+        attributes.update(callback=_refuse_opposite_flags)
+    return option(declaration.section, name, *flags, default=default, help=declaration.help, **attributes)
+
+
+def _refuse_opposite_flags(ctx: click.Context, _: click.Parameter, is_set: bool) -> bool:
+    """Refuse the second of `--strict` and `--allow-vacuous`; the first is in `ctx.params` by then."""
+    if is_set and (ctx.params.get("strict") or ctx.params.get("allow_vacuous")):
+        raise OppositeFlagsError("--strict and --allow-vacuous are opposites; use only one of them")
+    return is_set
+
+
+def strictness_options(section: str) -> Decorator:
+    """Return a decorator that adds `--allow-vacuous` and its opposite, `--strict`."""
+    return stack(
+        derive_option("allow_vacuous", ALLOW_VACUOUS._replace(section=section)),
+        derive_option("strict", STRICT._replace(section=section)),
+    )
+
+
 def integer_parser(minimum: int | None = None, maximum: int | None = None) -> Callable[[str | int], int]:
     """Return a parser of integers within the inclusive bounds."""
-    minimum, maximum = (
-        -_MAX_INTEGER if minimum is None else minimum,
-        _MAX_INTEGER if maximum is None else maximum,
-    )
+    minimum = -_MAX_INTEGER if minimum is None else minimum
+    maximum = _MAX_INTEGER if maximum is None else maximum
 
     def convert(text: str | int) -> int:
         try:
@@ -67,70 +132,7 @@ def _parse_quantity(text: str, units: dict[str, int], expected: str, maximum: in
     return value
 
 
-def model_options(model: type[Model]) -> Iterator[Option]:
-    """Yield an option for each parameter and fault budget.
-
-    A mutant's defaults are those that expose its bug.
-    """
-    caught = model.caught.params if model.caught else {}
-    for name, param in model.parameters().items():
-        flag = name.replace("_", "-")
-        yield Option(
-            [f"{PREFIX}{name}", f"--{flag}/--no-{flag}" if isinstance(param.default, bool) else f"--{flag}"],
-            section="Faults" if param.fault else "Model parameters",
-            default=caught.get(name, param.default),
-            show_default=True,
-            help=param.help or None,
-            **_get_type_attributes(param),
-        )
-
-
-def _get_type_attributes(param: Param) -> dict[str, Any]:
-    if isinstance(param.default, bool):
-        return {}
-    if isinstance(param.default, int):
-        return {"type": integer_parser(param.least, param.most), "metavar": "N"}
-    return {"type": str, "metavar": "TEXT"}
-
-
-def allow_vacuous(section: str) -> Callable[[Any], Any]:
-    """Return a decorator that adds `--allow-vacuous`, which accepts a run despite its account's doubts."""
-    text = (
-        "Report 'holds' instead of 'undecided' when the run tested nothing, or when ignored input "
-        "could hide a violation."
-    )
-    return option(section, "--allow-vacuous", is_flag=True, is_eager=True, help=text)
-
-
-def strict_option(section: str) -> Callable[[Any], Any]:
-    """Return a decorator that adds `--strict`, the opposite of `--allow-vacuous`."""
-    text = (
-        "Report 'undecided' instead of 'holds' after any warning, or if any input was neither used nor "
-        "explicitly ignored."
-    )
-    return option(section, "--strict", is_flag=True, callback=_refuse_with_allow_vacuous, help=text)
-
-
-class OppositeFlagsError(click.UsageError):
-    """Both `--strict` and `--allow-vacuous` were given."""
-
-
-def _refuse_with_allow_vacuous(context: click.Context, _: click.Parameter, strict: bool) -> bool:
-    if strict and context.params.get("allow_vacuous"):  # known by now, because that option is eager
-        raise OppositeFlagsError("--strict and --allow-vacuous are opposites; use only one of them")
-    return strict
-
-
-def cluster_option(section: str) -> Callable[[Any], Any]:
-    """Return a decorator that adds `--cluster`."""
-    help_text = (
-        "Run on a Ray cluster: HOST:PORT of its head, auto (the running one) or local (start one on "
-        "this machine)."
-    )
-    return option(section, "--cluster", metavar="ADDRESS", help=help_text)
-
-
-def text_options(section: str) -> Callable[[Any], Any]:
+def text_options(section: str) -> Decorator:
     """Return a decorator that adds the options for decompressing a file and splitting it into lines."""
     size_help = "Maximum decompressed size of a file.  [default: the larger of 1G and 100 times its size]"
     return stack(

@@ -13,7 +13,7 @@ import click
 
 from dscheck.cli.memory import default_memory_limit
 from dscheck.cli.options.common import text_options
-from dscheck.cli.options.sections import option
+from dscheck.cli.options.sections import option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import check_output_path, is_stdout, write_text
 from dscheck.common import option_names
@@ -28,45 +28,33 @@ from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import DECIMALS
 
 _SECTION: Final = "Input"
+_DRAFT_FLAG: Final = "--draft-mapping"
+_TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
 
 
-def reading_options(command: Callable[..., Any], *, format_flag: str = "--format") -> Callable[..., Any]:
+def reading_options(command: Callable[..., Any]) -> Any:
     """Add the options of `read_history` to a command, and `--draft-mapping`, which replaces its work."""
-    command = with_draft_option(command, _SECTION)
-    for add in (
-        text_options(_SECTION),
+    add_options = stack(
         option(
             _SECTION,
-            "--order",
-            type=click.Choice(["line", "time"]),
-            help="Whether to trust line order or timestamps where they disagree.",
+            "--format",
+            "--from",
+            metavar="NAME",
+            type=click.Choice(sorted(format.name for format in formats())),
+            help="Format of the input.  [default: detected]",
         ),
         option(
             _SECTION,
-            "--decimal",
-            type=click.Choice(DECIMALS),
-            help="Decimal separator of the numbers in a table.  [default: detected]",
+            "--mapping",
+            metavar="FILE",
+            callback=_load_mapping,
+            help="Python file with a function that translates the records of any log to operations.",
         ),
         option(
             _SECTION,
-            "--outcomes",
-            metavar="STATUS=MEANING,...",
-            help="What each status in a table means, such as 404=absent,503=unknown. MEANING is ok, "
-            "fail (no effect), unknown (may have taken effect) or absent (nothing was found).",
-        ),
-        option(
-            _SECTION,
-            "--functions",
-            metavar="OLD=NEW,...",
-            help="Rename the functions of operations (Jepsen's :f), such as publish=enqueue,0=get.",
-        ),
-        option(
-            _SECTION,
-            "--ignore",
-            metavar="COLUMN,...",
-            multiple=True,
-            callback=lambda _context, _option, texts: ",".join(texts) or None,
-            help="Columns or fields that do not affect the verdict, such as level,host.",
+            "--table",
+            metavar="NAME",
+            help="The table to read from SQLite or DuckDB, or the sheet of an xlsx file.",
         ),
         option(
             _SECTION,
@@ -78,28 +66,40 @@ def reading_options(command: Callable[..., Any], *, format_flag: str = "--format
         ),
         option(
             _SECTION,
-            "--table",
-            metavar="NAME",
-            help="The table to read from SQLite or DuckDB, or the sheet of an xlsx file.",
+            "--ignore",
+            metavar="COLUMN,...",
+            multiple=True,
+            callback=lambda _context, _option, texts: ",".join(texts) or None,
+            help="Columns or fields that do not affect the verdict, such as level,host.",
         ),
         option(
             _SECTION,
-            "--mapping",
-            metavar="FILE",
-            callback=_load_mapping,
-            help="Python file with a function that translates the records of any log to operations.",
+            "--functions",
+            metavar="OLD=NEW,...",
+            help="Rename the functions of operations (Jepsen's :f), such as publish=enqueue,0=get.",
         ),
         option(
             _SECTION,
-            "format",
-            format_flag,
-            metavar="NAME",
-            type=click.Choice(sorted(format.name for format in formats())),
-            help="Format of the history.  [default: detected]",
+            "--outcomes",
+            metavar="STATUS=MEANING,...",
+            help="What each status in a table means, such as 404=absent,503=unknown. MEANING is ok, "
+            "fail (no effect), unknown (may have taken effect) or absent (nothing was found).",
         ),
-    ):
-        command = add(command)
-    return command
+        option(
+            _SECTION,
+            "--decimal",
+            type=click.Choice(DECIMALS),
+            help="Decimal separator of the numbers in a table.  [default: detected]",
+        ),
+        option(
+            _SECTION,
+            "--order",
+            type=click.Choice(["line", "time"]),
+            help="Whether to trust line order or timestamps where they disagree.",
+        ),
+        text_options(_SECTION),
+    )
+    return add_options(_with_draft_option(command))
 
 
 def read_history(
@@ -154,12 +154,8 @@ def _parse_columns(_: click.Context, __: click.Parameter, text: str | None) -> d
     return {role.strip(): column.strip() for role, _equals, column in pairs}
 
 
-_FLAG: Final = "--draft-mapping"
-_TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
-
-
-def with_draft_option(command: Callable[..., Any], section: str) -> Callable[..., Any]:
-    """Add the option to a command whose files are its argument `paths` or `source`."""
+def _with_draft_option(command: Callable[..., Any]) -> Callable[..., Any]:
+    """Add `--draft-mapping` to a command whose files are its argument `paths` or `source`."""
 
     @wraps(command)
     def run(*arguments: Any, draft_mapping: Path | None, **options: Any) -> Any:
@@ -169,7 +165,9 @@ def with_draft_option(command: Callable[..., Any], section: str) -> Callable[...
 
     text = "Write a mapping for --mapping, with the best guesses and the open questions, and do nothing else."
     path_type = click.Path(dir_okay=False, allow_dash=True, path_type=Path)
-    decorated: Callable[..., Any] = option(section, _FLAG, type=path_type, metavar="FILE", help=text)(run)
+    decorated: Callable[..., Any] = option(_SECTION, _DRAFT_FLAG, type=path_type, metavar="FILE", help=text)(
+        run
+    )
     return decorated
 
 
@@ -178,10 +176,12 @@ def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]
 
     for name in ("mapping", "columns", "format"):
         if options[name] is not None:
-            raise click.UsageError(f"{_FLAG} makes its own guesses; leave out --{name}")
+            raise click.UsageError(f"{_DRAFT_FLAG} makes its own guesses; leave out --{name}")
     if target.suffix != ".py" and not is_stdout(target):
-        raise click.BadParameter(f"{target} is not a Python file, such as ./mapping.py", param_hint=_FLAG)
-    check_output_path(target, _FLAG, paths)
+        raise click.BadParameter(
+            f"{target} is not a Python file, such as ./mapping.py", param_hint=_DRAFT_FLAG
+        )
+    check_output_path(target, _DRAFT_FLAG, paths)
     read_options = build_read_options(**{name: options[name] for name in _TEXT_OPTIONS})
     with (
         default_memory_limit(),

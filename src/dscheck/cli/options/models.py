@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Iterator
 from inspect import cleandoc
 from itertools import chain, filterfalse, pairwise
 from typing import Any, Final
@@ -10,8 +10,9 @@ from typing import Any, Final
 import click
 
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.parameters import Param
 from dscheck.cli.loading import is_in_catalogue, is_reference, load, mutant_of
-from dscheck.cli.options.common import PREFIX, model_options, parse_seconds, parse_size
+from dscheck.cli.options.common import integer_parser, request_options
 from dscheck.cli.options.completion import (
     MODEL,
     REFERENCE,
@@ -22,44 +23,58 @@ from dscheck.cli.options.completion import (
     complete_properties,
 )
 from dscheck.cli.options.name_conflicts import merge_options, reserved
-from dscheck.cli.options.sections import SectionedCommand, option
+from dscheck.cli.options.sections import Decorator, SectionedCommand, SectionedOption, option, stack
 from dscheck.common.limits import LimitReached, enforce_limits
 from dscheck.common.option_names import qualify_flag
 from dscheck.common.verdict import Verdict
 
+PREFIX: Final = "model_"
+"""Prepended to the names of model parameters, so that they cannot collide with arguments of the search."""
 ARGUMENTS: Final = "dscheck.arguments"
 """The key in `Context.meta` of the arguments after the command name."""
 _NEGLIGIBLE_SETUP_RATIO: Final = 0.95
 """If this fraction of the time limit remains after set-up, the set-up time is not deducted."""
 
 
-def model_arguments(section: str) -> Callable[[Any], Any]:
+def model_arguments(
+    section: str, mutant_help: str = "Use this mutant (a variant of the model with a deliberate bug)."
+) -> Decorator:
     """Return a decorator that adds the argument MODEL and the option `--mutant`."""
-    help_text = "Use this mutant (a variant of the model with a deliberate bug)."
-    mutant = option(section, "--mutant", metavar="NAME", shell_complete=complete_mutants, help=help_text)
-    model = click.argument("model", shell_complete=complete_models)
-    return lambda function: model(mutant(function))
-
-
-def property_option(section: str, help_text: str) -> Callable[[Any], Any]:
-    """Return a decorator that adds the option `--property`."""
-    return option(
-        section,
-        "--property",
-        "properties",
-        metavar="NAME",
-        multiple=True,
-        shell_complete=complete_properties,
-        help=help_text,
+    return stack(
+        click.argument("model", shell_complete=complete_models),
+        option(section, "--mutant", metavar="NAME", shell_complete=complete_mutants, help=mutant_help),
     )
 
 
-def limit_options(function: Any) -> Any:
-    """Add the options `--time` and `--memory` to a command."""
-    memory_help = "Memory limit, such as 500M or 2G.  [default: 80% of free memory]"
-    memory = option("Limits", "--memory", type=parse_size, metavar="B", help=memory_help)
-    time_help = "Time limit, such as 90s, 5m or 2h. Reaching it makes the verdict undecided."
-    return option("Limits", "--time", type=parse_seconds, metavar="T", help=time_help)(memory(function))
+def model_request_options(request_type: type) -> Decorator:
+    """Return `request_options`, with shell completion of the model's properties."""
+    return request_options(request_type, properties={"shell_complete": complete_properties})
+
+
+def model_options(model: type[Model]) -> Iterator[SectionedOption]:
+    """Yield an option for each parameter and fault budget.
+
+    A mutant's defaults are those that expose its bug.
+    """
+    caught = model.caught.params if model.caught else {}
+    for name, param in model.parameters().items():
+        flag = name.replace("_", "-")
+        yield SectionedOption(
+            [f"{PREFIX}{name}", f"--{flag}/--no-{flag}" if isinstance(param.default, bool) else f"--{flag}"],
+            section="Faults" if param.fault else "Model parameters",
+            default=caught.get(name, param.default),
+            show_default=True,
+            help=param.help or None,
+            **_get_type_attributes(param),
+        )
+
+
+def _get_type_attributes(param: Param) -> dict[str, Any]:
+    if isinstance(param.default, bool):
+        return {}
+    if isinstance(param.default, int):
+        return {"type": integer_parser(param.least, param.most), "metavar": "N"}
+    return {"type": str, "metavar": "TEXT"}
 
 
 class ModelCommand(SectionedCommand):
@@ -82,11 +97,11 @@ class ModelCommand(SectionedCommand):
         command_params = super().get_params(ctx)
         model = ctx.meta.get(MODEL)
         model_params = [] if model is None else list(model_options(model))
-        for flag in sorted(
-            reserved(self).intersection(flag for param in model_params for flag in param.opts)
-        ):
+        model_flags = {flag for param in model_params for flag in param.opts}
+        if conflicts := model_flags & reserved(self):
             raise click.UsageError(
-                f"{flag} is an option of dscheck: rename the parameter of {ctx.meta[MODEL].__name__}"
+                f"{min(conflicts)} is an option of dscheck: "
+                f"rename the parameter of {ctx.meta[MODEL].__name__}"
             )
         return merge_options(self, command_params, model_params)
 
@@ -99,6 +114,13 @@ class ModelCommand(SectionedCommand):
         if model := ctx.meta.get(MODEL):
             with formatter.section(model.__name__):
                 formatter.write_text(cleandoc(model.__doc__ or ""))
+        else:
+            formatter.write_paragraph()
+            with formatter.indentation():
+                formatter.write_text(
+                    "Each parameter of MODEL is an option too. To list them, run "
+                    f"`dscheck {self.name} MODEL --help`."
+                )
 
     def _find_model_and_mutant(self, args: list[str], *, may_load: bool) -> tuple[str, str]:
         """Return the names of the model and the mutant in the arguments; each is empty if absent."""

@@ -13,7 +13,7 @@ from typing import Final
 
 import click
 
-from dscheck.cli.options.sections import Option
+from dscheck.cli.options.sections import SectionedOption
 from dscheck.common.option_names import qualify_flag
 
 _RESERVED: Final = {
@@ -33,7 +33,9 @@ def reserved(command: click.Command) -> set[str]:
 
 
 def merge_options(
-    command: click.Command, command_params: Iterable[click.Parameter], model_options: Sequence[Option]
+    command: click.Command,
+    command_params: Iterable[click.Parameter],
+    model_options: Sequence[SectionedOption],
 ) -> list[click.Parameter]:
     """Return the options of the models and of the command, with conflicting flags renamed.
 
@@ -49,13 +51,17 @@ def merge_options(
     return [
         *added,
         *(
-            _yield_flags_to_model(param, taken, reserved_flags) if isinstance(param, Option) else param
+            _yield_flags_to_model(param, taken, reserved_flags)
+            if isinstance(param, SectionedOption)
+            else param
             for param in command_params
         ),
     ]
 
 
-def _yield_flags_to_model(option: Option, taken: set[str], reserved_flags: set[str]) -> Option:
+def _yield_flags_to_model(
+    option: SectionedOption, taken: set[str], reserved_flags: set[str]
+) -> SectionedOption:
     """Return a copy of the option that accepts its qualified flags, and none that a model has taken."""
     if reserved_flags.issuperset([*option.opts, *option.aliases]):
         return option

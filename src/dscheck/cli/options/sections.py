@@ -4,15 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from copy import copy
-from typing import Any
+from typing import Any, Final
 
 import click
 
 from dscheck.common.text import escape_lines
 
+Decorator = Callable[[Any], Any]
 
-class Option(click.Option):
-    """An option that the help lists under a section heading."""
+_LAST_SECTIONS: Final = ("Limits", "Long searches", "Random walks", "Output", "Help")
+"""The help shows these after the sections that are special to a command."""
+
+
+class SectionedOption(click.Option):
+    """An option that the help lists under a section heading. Its `aliases` are flags that are not listed."""
 
     def __init__(self, *args: Any, section: str, aliases: Sequence[str] = (), **attributes: Any) -> None:
         super().__init__(*args, **attributes)
@@ -38,18 +43,20 @@ class SectionedCommand(click.Command):
         for param in self.get_params(ctx):
             record = param.get_help_record(ctx)
             if record is not None and isinstance(param, click.Option):
-                sections.setdefault(getattr(param, "section", "Output"), []).append(record)
-        for title, records in sections.items():
+                sections.setdefault(getattr(param, "section", "Help"), []).append(record)
+        titles = [title for title in sections if title not in _LAST_SECTIONS]
+        titles += [title for title in _LAST_SECTIONS if title in sections]
+        for title in titles:
             with formatter.section(title):
-                formatter.write_dl(records)
+                formatter.write_dl(sections[title])
 
 
-def option(section: str, *names: str, **attributes: Any) -> Callable[[Any], Any]:
+def option(section: str, *names: str, **attributes: Any) -> Decorator:
     """Return a decorator like `click.option` that lists the option under `section`."""
-    return click.option(*names, cls=Option, section=section, **attributes)
+    return click.option(*names, cls=SectionedOption, section=section, **attributes)
 
 
-def stack(*decorators: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def stack(*decorators: Decorator) -> Decorator:
     """Combine decorators into one, as if they were written above a function in this order."""
 
     def apply(function: Any) -> Any:

@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import Final
+
+import click
 
 from dscheck.cli.options.sections import option
-from dscheck.cli.output.console import show
+from dscheck.cli.output.console import show, write_stream
 from dscheck.common.formatting import format_duration, format_size
 from dscheck.common.text import Line
-
-if TYPE_CHECKING:
-    from rich.live import Live
 
 ProgressCallback = Callable[[Mapping[str, float]], None]
 
 FIRST_LOG_SECONDS: Final = 5.0
 """Outside a terminal, a shorter run prints no progress."""
 _MAX_LOG_INTERVAL: Final = 60.0
+_DEFAULT_COLUMNS: Final = 80
 
 progress_option = option(
     "Output",
@@ -70,26 +71,32 @@ class _ProgressLine:
 
     def __init__(self, format_line: Callable[[Mapping[str, float]], str]) -> None:
         self._format_line = format_line
-        self._live: Live | None = None
+        self._is_terminal = sys.stderr.isatty()
+        self._length = 0
 
     def update(self, counters: Mapping[str, float]) -> None:
-        from rich.console import Console  # imported lazily: most searches end before the first update
-        from rich.live import Live
-        from rich.text import Text
-
-        if self._live is None:
-            self._live = Live(console=Console(stderr=True), auto_refresh=False, transient=True)
-            self._live.start()
-        text = Text(self._format_line(counters), style="dim", no_wrap=True, overflow="ellipsis")
-        if self._live.console.is_terminal:
-            self._live.update(text, refresh=True)
-        else:
-            self._live.console.print(text, soft_wrap=True)
+        line = Line("note", self._format_line(counters))
+        if not self._is_terminal:
+            show([line], err=True)
+            return
+        # A carriage return goes back only one row, so the text must not wrap.
+        width = _measure_stderr() - 1
+        text = line.text.ljust(self._length)[:width]
+        self._length = len(text)
+        write_stream("\r" + click.style(text, dim=True), err=True)
 
     def remove(self) -> None:
         """Erase the line."""
-        if self._live is not None:
-            self._live.stop()
+        if self._length:
+            write_stream("\r" + " " * self._length + "\r", err=True)
+
+
+def _measure_stderr() -> int:
+    """Return the columns of standard error. `shutil` measures standard output, which may be a pipe."""
+    try:
+        return os.get_terminal_size(sys.stderr.fileno()).columns or _DEFAULT_COLUMNS
+    except OSError:
+        return _DEFAULT_COLUMNS
 
 
 def format_search_progress(counters: Mapping[str, float]) -> str:

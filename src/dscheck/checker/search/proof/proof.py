@@ -4,14 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import asdict, astuple, dataclass
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 from dscheck._compat import aliases
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof import terminal
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
+from dscheck.checker.search.request import PROPERTIES
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace, TraceMessage
+from dscheck.common.options import (
+    MEMORY,
+    STRICT,
+    TIME,
+    Option,
+    require_positive,
+)
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
 
@@ -19,24 +27,34 @@ SCHEMA: Final = PROOF.schema
 """The version of the `Proof.to_json` format. A change that would mislead old readers needs a new one."""
 
 
+DEFAULT_SEARCH_STATES: Final = 20_000
+"""The size of the base-case search. This takes a second or two."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProofRequest:
     """The arguments of `prove` that determine the result. None means no limit."""
 
-    k: int
-    houdini: bool
-    properties: tuple[str, ...] | None
-    time: float | None
-    memory: int | None
-    search: int
-    strict: bool = False
+    k: Annotated[int, Option("Proof", "integer", "Depth of k-induction.")] = 1
+    houdini: Annotated[
+        bool,
+        Option("Proof", "flag", "Drop lemmas that are not inductive, and try again with the rest (Houdini)."),
+    ] = False
+    properties: Annotated[
+        tuple[str, ...] | None, PROPERTIES._replace(help="Prove only this @always property; repeatable.")
+    ] = None
+    time: Annotated[float | None, TIME] = None
+    memory: Annotated[int | None, MEMORY] = None
+    search: Annotated[
+        int,
+        Option(
+            "Proof", "integer", "Before the inductive step, check the invariants in up to N reachable states."
+        ),
+    ] = DEFAULT_SEARCH_STATES
+    strict: Annotated[bool, STRICT] = False
 
     def __post_init__(self) -> None:
-        """Raise ValueError for an invalid option."""
-        for name in ("k", "search", "time", "memory"):
-            value = getattr(self, name)
-            if value is not None and value <= 0:
-                raise ValueError(f"{name}={value!r}: write a number above 0")
+        require_positive(self, "k", "search", "time", "memory")
 
 
 @dataclass(frozen=True, slots=True)

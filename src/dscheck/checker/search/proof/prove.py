@@ -25,7 +25,7 @@ from dscheck.checker.search.proof.bounded_search import BaseCaseStats, BoundedSe
 from dscheck.checker.search.proof.domains import Domains
 from dscheck.checker.search.proof.induction import EncodedCti, Induction, InductionCounters
 from dscheck.checker.search.proof.known_footprints import KnownFootprints
-from dscheck.checker.search.proof.proof import Cti, Proof, ProofRequest, ProofStats
+from dscheck.checker.search.proof.proof import DEFAULT_SEARCH_STATES, Cti, Proof, ProofRequest, ProofStats
 from dscheck.checker.search.proof.solving import ProofAborted
 from dscheck.checker.search.proof.trace import build_cti_finding, build_cti_trace, list_in_flight
 from dscheck.checker.search.request import model_parameters_first, resolve_model
@@ -35,6 +35,7 @@ from dscheck.common.account import Account, Exercise, Omission
 from dscheck.common.errors import ModelError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory
 from dscheck.common.verdict import Verdict
 
@@ -44,8 +45,6 @@ if TYPE_CHECKING:
 Progress = Callable[[Mapping[str, float]], None]
 """Called periodically with: footprints, rules, checked, questions (calls to Z3), python_calls, seconds."""
 
-DEFAULT_SEARCH_STATES: Final = 20_000
-"""The size of the base-case search. This takes a second or two."""
 _AUDIT_SAMPLE_SIZE: Final = 200
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
 _RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
@@ -97,14 +96,11 @@ def prove(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     model = resolve_model(model, params, prove)
-    request = ProofRequest(
-        k=k,
-        houdini=houdini,
+    request = from_arguments(
+        ProofRequest,
+        locals(),
         properties=None if properties is None else tuple(properties),
-        time=time,
         memory=default_memory() if memory is None else memory,
-        search=search,
-        strict=strict,
     )
     prover = _Prover(model, request, progress)
     proof = raise_if_interrupted(prover.run) if raise_on_interrupt else prover.run()

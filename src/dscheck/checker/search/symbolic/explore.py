@@ -62,10 +62,6 @@ class SymbolicSearch:
 
     def _is_layered(self) -> bool:
         request, model = self._request, self._system.model
-        if request.layers is False and model.declared("bound"):
-            raise ValueError(
-                f"{model} has a @bound, which needs a breadth-first search: leave out layers=False"
-            )
         if request.layers is not None:
             return request.layers
         needs_levels = request.depth is not None or request.states is not None or request.coverage

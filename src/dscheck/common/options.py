@@ -1,0 +1,96 @@
+"""Declarations of options on the fields of a request.
+
+A request is the dataclass that holds the options of one command. A field such as
+`depth: Annotated[int | None, Option(...)] = None` is both a keyword of the Python function and a flag of the
+command, which `cli/options/common.py` derives from it. The request validates its fields for both callers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeVar, get_args
+
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+_Request = TypeVar("_Request", bound="DataclassInstance")
+
+
+class OptionError(ValueError):
+    """An option is out of range, or conflicts with another."""
+
+
+class Option(NamedTuple):
+    """The description of a request's field for the command line."""
+
+    section: str
+    """The heading under which the help lists it."""
+    kind: Literal["flag", "switch", "choice", "integer", "duration", "size", "folder", "text"]
+    """A flag is `--name`. A switch is `--name/--no-name`, and None if neither is given. A choice is one value
+    of the field's `Literal` type."""
+    help: str
+    flags: tuple[str, ...] = ()
+    """All its spellings. By default it has one, the field's name."""
+    minimum: int = 1
+    maximum: int | None = None
+    metavar: str = "NAME"
+    """The placeholder for a text in the help."""
+    is_repeatable: bool = False
+
+
+DEPTH: Final = Option("Limits", "integer", "Maximum search depth, in steps.", minimum=0)
+TIME: Final = Option(
+    "Limits", "duration", "Time limit, such as 90s, 5m or 2h. Reaching it makes the verdict undecided."
+)
+MEMORY: Final = Option(
+    "Limits", "size", "Memory limit, such as 500M or 2G.  [default: 80% of available memory]"
+)
+WORKERS: Final = Option(
+    "Limits",
+    "integer",
+    "Number of parallel searches.  [default: one per core]",
+    flags=("--workers", "--jobs"),
+    maximum=1024,
+)
+CLUSTER: Final = Option(
+    "Limits",
+    "text",
+    "Run on a Ray cluster: HOST:PORT of its head, auto (the running one) or local (start one on this "
+    "machine).",
+    metavar="ADDRESS",
+)
+ALLOW_VACUOUS: Final = Option(
+    "Checks",
+    "flag",
+    "Report 'holds' instead of 'undecided' when the run tested nothing, or when ignored input could hide a "
+    "violation.",
+)
+STRICT: Final = Option(
+    "Checks",
+    "flag",
+    "Report 'undecided' instead of 'holds' after any warning, or if any input was neither used nor "
+    "explicitly ignored.",
+)
+
+
+def from_arguments(request_type: type[_Request], arguments: Mapping[str, Any], **overrides: Any) -> _Request:
+    """Create a request from the arguments that are named like its fields. Other arguments are ignored."""
+    values = {field.name: arguments[field.name] for field in fields(request_type) if field.name in arguments}
+    return request_type(**values | overrides)
+
+
+def require_positive(request: object, *names: str) -> None:
+    """Raise OptionError unless each of these fields is above 0, or None."""
+    for name in names:
+        value = getattr(request, name)
+        if value is not None and value <= 0:
+            raise OptionError(f"{name}={value!r}: write a number above 0, or leave it out")
+
+
+def require_choice(name: str, value: object, literal_type: object) -> None:
+    """Raise OptionError unless the value is one of a `Literal` type."""
+    choices = get_args(literal_type)
+    if value not in choices:
+        *others, last = (f'"{choice}"' for choice in choices)
+        raise OptionError(f"{name}={value!r}: write {', '.join(others)} or {last}")
