@@ -14,7 +14,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.checker.search.temporal.formulas import FormulaQuestion
-from dscheck.histories.vocabulary import FunctionTable
+from dscheck.histories.formats.function_table import FunctionTable
 
 Buffer: TypeAlias = npt.NDArray[Any] | array[int] | bytes | memoryview
 """A contiguous array of numbers. The element type depends on the parameter."""

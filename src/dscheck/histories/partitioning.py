@@ -23,6 +23,7 @@ from dscheck.histories.formats.engine_columns import (
     extract_notes,
     mark_lines,
 )
+from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.jepsen.draining import expand_drains
 from dscheck.histories.history import History
 from dscheck.histories.not_found import without_not_found
@@ -30,7 +31,7 @@ from dscheck.histories.reading import Source, open_streaming
 from dscheck.histories.sources.files import CHUNK_BYTES
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.stored_readings import StoredSuspect, export_suspects, restore_suspects
-from dscheck.histories.vocabulary import FUNCTION_TABLE, use_vocabulary
+from dscheck.histories.vocabulary import use_vocabulary
 
 _MAX_BUCKETS: Final = 1024
 """Per pass. A billion operations give a million per bucket, and the write buffers take 64 MB."""

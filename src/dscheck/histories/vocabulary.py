@@ -5,71 +5,19 @@ It is in effect while the input is read, because the name of a function decides 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import numpy as np
 
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import WrongOption
+from dscheck.histories.formats.function_table import FUNCTION_TABLE, FunctionTable
 from dscheck.histories.history import History
-from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, simplify_name
-from dscheck.specifications.meanings import declared_functions, list_names, possible_meanings
-
-_JEPSEN_TYPES: Final = ("cas-register", "kv", "queue", "stack")
-
-
-class FunctionTable(NamedTuple):
-    """Names of functions by property.
-
-    The last two lists make a reader drop recorded values before the data type is known. They have no
-    synonyms, which a user's specification may define otherwise.
-    """
-
-    without_argument: list[str]
-    comparing: list[str]
-    finding: list[str]
-    deleting: list[str]
-    jepsen_reads: list[str]
-    """Functions that Jepsen's workloads call without an argument."""
-    echoing: list[str]
-    """Functions whose completion repeats the argument in place of a result."""
-
-
-def _list_simplified(condition: Callable[[Function], bool]) -> list[str]:
-    return sorted(map(simplify_name, list_names(condition)))
-
-
-def _may_echo(function: Function) -> bool:
-    has_receipt = function.argument is ArgumentKind.ID_AND_AMOUNT
-    acknowledges = function.result in (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED, ResultKind.SUCCESS)
-    return acknowledges and not has_receipt and function.effect in (Effect.WRITE, Effect.REMOVE)
-
-
-def _list_echoing() -> list[str]:
-    """Return the names whose results only acknowledge a change, in the first type that has that function."""
-    names = sorted(list_names(_may_echo, synonyms=False))
-    return [name for name in names if _may_echo(next(f for f in possible_meanings(name) if f.name == name))]
-
-
-def _list_jepsen_reads() -> list[str]:
-    functions = (one for datatype in _JEPSEN_TYPES for one in declared_functions(datatype).values())
-    return list(dict.fromkeys(function.name for function in functions if function.value_is_result))
-
-
-FUNCTION_TABLE: Final = FunctionTable(
-    without_argument=_list_simplified(lambda function: function.value_is_result),
-    comparing=_list_simplified(lambda function: function.argument is ArgumentKind.OLD_AND_NEW),
-    finding=_list_simplified(lambda function: function.may_find_nothing),
-    deleting=_list_simplified(lambda function: function.deletes_key),
-    jepsen_reads=_list_jepsen_reads(),
-    echoing=_list_echoing(),
-)
-
 
 Pairs = str | Mapping[Any, str] | None
 """A mapping, or its text form `old=new,old=new`."""
@@ -186,7 +134,8 @@ def parse_names(names: Names) -> frozenset[str]:
 def _parse_pairs(option: str, pairs: Pairs) -> dict[str, str]:
     fix = f"write pairs, as in {{{option}={_EXAMPLES[option]}}}"
     if isinstance(pairs, str):
-        items = [part.rpartition("=")[::2] for part in pairs.split(",") if part.strip()]
+        parts = [part.rpartition("=") for part in pairs.split(",") if part.strip()]
+        items = [(word, meaning) for word, _, meaning in parts]
     elif pairs is None or isinstance(pairs, Mapping):
         items = [(str(word), str(meaning)) for word, meaning in (pairs or {}).items()]
     else:

@@ -171,16 +171,15 @@ def _align_rows(
 
     Sessions are matched by name, or by order of first appearance if the names differ.
     """
-    orders = [np.argsort(history.invoked, kind="stable") for history in (before, after)]
+    rows = np.argsort(before.invoked, kind="stable")
+    rows_after = np.argsort(after.invoked, kind="stable")
     if timed:
-        return orders[0], orders[1]
-    processes = [before.process[orders[0]], _translate_codes(before, after, after.process[orders[1]])]
-    if not np.array_equal(np.unique(processes[0]), np.unique(processes[1])):
-        processes = [_number_by_appearance(codes) for codes in processes]
-    first, second = (
-        order[np.argsort(codes, kind="stable")] for order, codes in zip(orders, processes, strict=True)
-    )
-    return first, second
+        return rows, rows_after
+    sessions = before.process[rows]
+    sessions_after = _translate_codes(before, after, after.process[rows_after])
+    if not np.array_equal(np.unique(sessions), np.unique(sessions_after)):
+        sessions, sessions_after = _number_by_appearance(sessions), _number_by_appearance(sessions_after)
+    return rows[np.argsort(sessions, kind="stable")], rows_after[np.argsort(sessions_after, kind="stable")]
 
 
 def _translate_codes(target: History, source: History, codes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
@@ -196,20 +195,20 @@ def _translate_codes(target: History, source: History, codes: npt.NDArray[np.int
 def _number_by_appearance(codes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
     """Replace each code with its rank in order of first appearance."""
     _, first, inverse = np.unique(codes, return_index=True, return_inverse=True)
-    rank = np.empty(len(first), np.int64)
-    rank[np.argsort(first)] = np.arange(len(first))
-    return rank[inverse]
+    return _rank(first)[inverse]
+
+
+def _rank(numbers: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
+    """Return the position that each number has when they are sorted."""
+    ranks = np.empty(len(numbers), np.int64)
+    ranks[np.argsort(numbers, kind="stable")] = np.arange(len(numbers))
+    return ranks
 
 
 def _rank_events(history: History) -> npt.NDArray[np.int64]:
     """Return the rank among all events of each invocation, then of each completion (-1 if there is none)."""
     positions = np.concatenate([np.sort(history.invoked), history.returned[np.argsort(history.invoked)]])
-    is_recorded = positions != NEVER
-    ranks = np.full(len(positions), -1, np.int64)
-    ranks[np.flatnonzero(is_recorded)[np.argsort(positions[is_recorded], kind="stable")]] = np.arange(
-        int(is_recorded.sum())
-    )
-    return ranks
+    return np.where(positions == NEVER, -1, _rank(positions))
 
 
 def _count_aborted_writes(history: History) -> Counter[tuple[Any, ...]]:
@@ -272,8 +271,7 @@ class _AlignedHistories:
         """Yield the differences inside transactions, ignoring the reads of those that are not OK."""
         steps = [_collect_steps(history, rows) for history, rows in self._sides()]
         (sizes, kind, key, value), (sizes_after, kind_after, key_after, value_after) = steps
-        same = len(sizes) == len(sizes_after) and bool((sizes == sizes_after).all())
-        if not same or not (kind == kind_after).all():
+        if not np.array_equal(sizes, sizes_after) or not np.array_equal(kind, kind_after):
             yield "operations inside transactions"
         elif not (key == _translate_codes(self.before, self.after, key_after)).all():
             yield "the keys inside transactions"
@@ -300,11 +298,11 @@ def _collect_steps(history: History, rows: npt.NDArray[np.int64]) -> tuple[npt.N
     """Return the count of compared steps per row, then their kinds, keys and values in row order."""
     micro = history.micro
     if micro is None:
-        return np.zeros(len(rows), np.int64), *([np.zeros(0, np.int64)] * 3)
-    sizes = np.diff(micro.offsets)
-    owner = np.repeat(np.arange(len(sizes)), sizes)
+        empty = np.zeros(0, np.int64)
+        return np.zeros(len(rows), np.int64), empty, empty, empty
+    owner = micro.owners()
     rank = np.empty(len(rows), np.int64)
-    rank[rows] = np.arange(len(rows))
+    rank[rows] = np.arange(len(rows))  # the position of each row in `rows`
     order = np.argsort(rank[owner], kind="stable")
     order = order[(micro.kind[order] != READ) | (history.outcome[owner[order]] == OK)]
     counts = np.bincount(rank[owner[order]], minlength=len(rows))

@@ -113,11 +113,11 @@ class Recovery:
         evidence.unread_nodes = dict.fromkeys(nodes, "no reply")
         readers = ClientThreads(read)
         readers.start([first_number + node for node in nodes])
-        successes = None
-        while successes != (successes := self._progress.count_successes()):  # a long run has much to read
-            if readers.stop(self.timeout + reply_timeout):
-                break
-        return readers.failure
+        while True:  # a long run has much to read, so wait for as long as reads succeed
+            successes = self._progress.count_successes()
+            have_ended = readers.stop(self.timeout + reply_timeout)
+            if have_ended or self._progress.count_successes() == successes:
+                return readers.failure
 
     def _read_node(self, workload: Workload, client: Client, node: int) -> None:
         """Retry the final read of one node. Once another node has been read, give up soon."""

@@ -223,10 +223,12 @@ class Run:
     ) -> None:
         """Run the clients under faults until the time is up, let the system recover, and read everything."""
         progress, shared_numbers, nodes = evidence.progress, count(1), count_nodes(database)
+        # Client n uses node n % nodes, so the final readers are numbered from the next multiple of `nodes`.
         first_reader = (self.clients // nodes + 1) * nodes
         unused_number = first_reader + nodes
 
         def create_client(number: int, session: Session) -> Client:
+            # processes cannot share a counter, so there each client takes its own arithmetic progression
             numbers = shared_numbers if self.processes == 1 else count(number, unused_number - 1)
             rng = Random(f"{self.seed} {number}")
             is_final = is_settled and is_built_in(self.workload.finish)  # a user's may read only a part

@@ -25,7 +25,7 @@ const LARGE_BUFFER_BYTES: usize = 1 << 26;
 /// The new names of functions, the meanings of outcomes, and the declared functions.
 type VocabularyTuple = (Vec<(String, String)>, Vec<(String, String)>, FunctionTable);
 
-/// `dscheck.histories.vocabulary.FunctionTable`.
+/// `dscheck.histories.formats.function_table.FunctionTable`.
 #[derive(FromPyObject)]
 pub(super) struct FunctionTable {
     without_argument: Vec<String>,

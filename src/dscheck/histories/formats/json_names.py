@@ -114,7 +114,8 @@ class FieldScanner:
         is_name = self._expects_name and self._depth == 1
         if is_name:
             self.text = bytes(self._string or b"").decode("utf-8", "replace")
-        self._string, self._expects_name = None, self._expects_name and not is_name
+            self._expects_name = False
+        self._string = None
         return is_name
 
 

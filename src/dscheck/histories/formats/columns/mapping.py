@@ -218,7 +218,7 @@ def parse_mapping(columns: str | Mapping[str, str] | None) -> dict[str, str]:
     if columns is None:
         return {}
     if isinstance(columns, Mapping):
-        pairs = [(role, name) for role, name in columns.items()]
+        pairs = list(columns.items())
     else:
         pairs = []
         for part in filter(None, (part.strip() for part in columns.split(","))):
@@ -269,7 +269,7 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
     columns |= {role: indices[0] for role, indices in candidates.items() if indices}
     conflicts = {role: indices for role, indices in candidates.items() if len(indices) > 1}
     event_columns = [index for guess, index in unmapped if guess == "event"]
-    if "function" not in columns and event_columns:
+    if "function" not in columns and event_columns:  # then a column such as `type` names the function
         columns["function"] = event_columns[0]
         if len(event_columns) > 1:
             conflicts["function"] = event_columns
@@ -277,7 +277,7 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
             del columns["event"]
             conflicts.pop("event", None)
     units: dict[str, str] = {
-        role: unit[unit.lastindex or 0].lower()
+        role: (unit[1] or unit[2]).lower()
         for role in _TIME_ROLES
         if role in columns and (unit := _UNIT_SUFFIX.search(headers[columns[role]].strip()))
     }
@@ -288,12 +288,11 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
 def strip_units(mapping: Mapping[str, str], headers: Sequence[str]) -> dict[str, str]:
     """Return the header that the mapping names for each role: `took` for `took:ms`, unless that is one."""
     present = {header.strip() for header in headers}
-    return {
-        role: match[1]
-        if role in _TIME_ROLES and name not in present and (match := _UNIT_OPTION.fullmatch(name))
-        else name
-        for role, name in mapping.items()
-    }
+    names = dict(mapping)
+    for role, name in mapping.items():
+        if role in _TIME_ROLES and name not in present and (match := _UNIT_OPTION.fullmatch(name)):
+            names[role] = match[1]
+    return names
 
 
 def _find_suffixed_times(

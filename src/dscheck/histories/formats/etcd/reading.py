@@ -4,7 +4,7 @@ An operation has ClientId, Input, Call, Output and Return. Requests are read as 
 transactions if any request has several steps. Conventions:
 
 * A request that returned an error is indeterminate. A transaction consists of the branch that was taken.
-* No data type has revisions, conditions, ranges or leases. They are replayed in `etcd_revisions.py` instead,
+* No data type has revisions, conditions, ranges or leases. They are replayed in `revisions.py` instead,
   and are a doubt unless that explains every response.
 """
 

@@ -9,11 +9,11 @@ import numpy as np
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import get_stop_action
+from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
 from dscheck.histories.not_found import ERROR, find_not_found_rows
 from dscheck.histories.values import NIL
-from dscheck.histories.vocabulary import FUNCTION_TABLE
 
 Fields = dict[str, str]
 Encode = Callable[[Any], str]

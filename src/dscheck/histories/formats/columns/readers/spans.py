@@ -90,9 +90,8 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
         raise HistoryError(problem, file=path, fix="export them as OTLP in JSON") from None
     names = list(dict.fromkeys(name for span in spans.values() for name in span))
     roles = assign_roles(names, mapping).columns
-    operation_fields = {names[index] for role, index in roles.items() if role in _OPERATION_ROLES} | set(
-        mapping.values()
-    )
+    operation_fields = {names[index] for role, index in roles.items() if role in _OPERATION_ROLES}
+    operation_fields.update(mapping.values())
     operations = {span_id: span for span_id, span in spans.items() if operation_fields & span.keys()}
     if not operations:
         raise HistoryError(f"none of {plural(len(spans), 'span')} is an operation", file=path, fix=_FIX)
@@ -103,8 +102,9 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     }
     lines = [line for line, span_id in enumerate(spans, 1) if span_id in outer]
     headers = [name for name in names if any(name in span for span in outer.values())]
-    mapping = {"invoked": "start_ns", "returned": "end_ns", "outcome": "status"}
-    mapping = {**named, **mapping, **{role: name for role, name in named.items() if name}}
+    # the user may name other columns for these three roles, but cannot declare them absent
+    defaults = {"invoked": "start_ns", "returned": "end_ns", "outcome": "status"}
+    mapping = {**named, **defaults, **{role: name for role, name in named.items() if name}}
     if "function" not in assign_roles(headers, mapping).columns:
         mapping = {**mapping, "function": "name"}
     headers = [name for name in headers if name not in _HIDDEN or name in mapping.values()]
@@ -133,24 +133,18 @@ def _detect_missing_operations(
     sampled = sum(bool(span["sampled"]) for span in operations.values())
     if sampled:
         reason = f"sampling was on for {plural(sampled, 'span')}"
-        yield Omission(
-            "spans that were not exported", 1, reason, "record again with OTEL_TRACES_SAMPLER=always_on", True
-        )
+        remedy = "record again with OTEL_TRACES_SAMPLER=always_on"
+        yield Omission("spans that were not exported", 1, reason, remedy, may_hide_violation=True)
     function, key = table.roles.header("function"), table.headers("key").get("key", "")
     functions = {str(span.get(function)) for span in operations.values()}
     enclosing = {outer for span_id in operations for outer in _iter_ancestors(span_id, spans)}
     similar = 0
     for span_id, span in spans.items():
         if span_id not in operations and span_id not in enclosing and str(span.get(function)) in functions:
-            outer = next(
-                (
-                    operations[ancestor]
-                    for ancestor in _iter_ancestors(span_id, spans)
-                    if ancestor in operations
-                ),
-                None,
-            )
-            similar += outer is None or span.get(key, outer.get(key)) != outer.get(key)
+            ancestors = _iter_ancestors(span_id, spans)
+            outer = next((operations[one] for one in ancestors if one in operations), None)
+            if outer is None or (key in span and span[key] != outer.get(key)):
+                similar += 1
     remedy = "give each operation a span of its own, with a key and a value"
     reason = "among those spans, named like an operation but not nested in one"
     yield count_omission(similar, "call", reason, remedy=remedy, may_hide=True)
