@@ -14,7 +14,7 @@ from types import CodeType
 from typing import Any, Final
 
 from dscheck.checker.mutation.operators import SWITCH, Edit, call_switch
-from dscheck.checker.mutation.step_code import nested_codes
+from dscheck.checker.rules.audits.reachable import nested_codes
 from dscheck.common.errors import DscheckError
 
 MARKER: Final = "# survives:"

@@ -10,12 +10,13 @@ from collections.abc import Iterator
 from contextlib import suppress
 from functools import _lru_cache_wrapper, cached_property, partial
 from inspect import unwrap
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any, Final
 
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.rules.audits.reachable import nested_codes
 from dscheck.common.user_frames import is_dscheck, is_user_code
 from dscheck.specifications.specification import Specification
 
@@ -24,14 +25,6 @@ _OPERATORS: Final = tuple(
     for name in ("lt", "le", "gt", "ge", "add", "sub", "or", "and", "contains", "getitem", "call", "bool")
 )
 """Special methods that code calls without naming them."""
-
-
-def nested_codes(code: CodeType) -> Iterator[CodeType]:
-    """Yield a code object, and those of the functions and classes in it."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from nested_codes(constant)
 
 
 def _list_names(function: FunctionType) -> list[str]:

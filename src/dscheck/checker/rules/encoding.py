@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Rules
@@ -11,7 +11,6 @@ from dscheck.checker.notation.values import order
 from dscheck.checker.rules.filters.loops import Loops
 from dscheck.checker.rules.monitors.properties import MonitoredProperty
 from dscheck.checker.rules.networks import create_network
-from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.slot_table import Slots
 
@@ -34,10 +33,10 @@ class Encoding:
         self.model, self.layout, self.rules = model, model.layout, rules
         self.monitored = monitored
         """The properties about operations; each has a place for its monitor."""
-        self.loops = None if legacy else Loops(self)
-        """None if every loop observes all elements."""
         self.slots = Slots(rules, batches_values=not legacy)
         self.network = create_network(model, self.slots)
+        self.loops = None if legacy else Loops(self.layout, self.slots, self.network)
+        """None if every loop observes all elements."""
         self._fixed = list(
             dict.fromkeys([*self.layout.places, *(p for start in self.layout.starts for p in start.values)])
         )
@@ -49,23 +48,9 @@ class Encoding:
         for monitored_property in monitored:
             self.slots.adopt(monitored_property.place, monitored_property.monitor)
             self.slots.allocate(monitored_property.place)
-        defaults = {place: self.layout.default(place) for place in self._fixed}
-        self.default = self.slots.encode(defaults)
+        self.declared_values = {place: self.layout.default(place) for place in self._fixed}
+        self.default = self.slots.encode(self.declared_values)
         """The state in which every variable holds its declared initial value."""
-        starts = [
-            self._encode_initial_state(defaults | start.values, start.sent) for start in self.layout.starts
-        ]
-        padded = (tuple(self.slots.apply(start, [], [])) for start in starts)  # messages have added slots
-        self.initial = [list(start) for start in dict.fromkeys(padded)]
-        """The distinct initial states."""
-
-    def _encode_initial_state(self, values: dict[Place, Any], sent: Iterable[Message]) -> list[int]:
-        """Encode the state that holds `values`, after the messages `sent` are sent."""
-        state = self.slots.encode(values)
-        run = TrackedRun(self, observe_state(state))
-        for message in sent:
-            run.send(message)
-        return self.slots.apply(state, *run.effects())
 
     def view(self, state: State) -> StateView:
         """Return a decoded view of `state`."""

@@ -9,14 +9,13 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from dscheck.checker.notation.run import Disabled, Place
+from dscheck.checker.notation.run import Disabled, Place, Run
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.nodes import Node
-    from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 T = TypeVar("T")
 
@@ -32,7 +31,7 @@ def can_happen(layout: Layout, kind: str) -> bool:
     return any(start.values.get(budget, layout.default(budget)) > 0 for start in layout.starts)
 
 
-def spend(run: TrackedRun, layout: Layout, kind: str) -> None:
+def spend(run: Run, layout: Layout, kind: str) -> None:
     """Decrement a budget; disable the step if the budget is used up."""
     budget = layout.budgets[kind]
     remaining = run.read(budget)
@@ -49,13 +48,13 @@ def require(condition: object) -> None:
 # -- nodes
 
 
-def require_up(run: TrackedRun, layout: Layout, node: Node) -> None:
+def require_up(run: Run, layout: Layout, node: Node) -> None:
     """Disable the step if `node` is down."""
     if node in layout.up:
         require(run.read(layout.up[node]))
 
 
-def crash(run: TrackedRun, layout: Layout, node: Node) -> None:
+def crash(run: Run, layout: Layout, node: Node) -> None:
     """Reset the node's volatile variables. With a restart budget, the node is down until it restarts."""
     spend(run, layout, "crash")
     if node in layout.up:
@@ -71,7 +70,7 @@ def crash(run: TrackedRun, layout: Layout, node: Node) -> None:
             run.write(place, layout.default(place))
 
 
-def restart(run: TrackedRun, layout: Layout, node: Node) -> None:
+def restart(run: Run, layout: Layout, node: Node) -> None:
     """Bring a crashed node up again, with its durable variables."""
     spend(run, layout, "restart")
     require(not run.read(layout.up[node]))
@@ -81,7 +80,7 @@ def restart(run: TrackedRun, layout: Layout, node: Node) -> None:
 # -- the network
 
 
-def partition(run: TrackedRun, layout: Layout, cut: Place) -> None:
+def partition(run: Run, layout: Layout, cut: Place) -> None:
     """Split the nodes into two sides. The side of the first node is stored."""
     spend(run, layout, "partition")
     require(run.read(cut) is None)
@@ -138,16 +137,17 @@ class PartitionSides(Sequence[frozenset["Node"]]):
     def __getitem__(self, index: int) -> frozenset[Node]:  # type: ignore[override]
         if not 0 <= index < len(self):
             raise IndexError(index)
-        return frozenset((self._first, *(self._companions[index - 1] if index else ())))
+        companions = self._companions[index - 1] if index else ()
+        return frozenset((self._first, *companions))
 
 
-def heal(run: TrackedRun, cut: Place) -> None:
+def heal(run: Run, cut: Place) -> None:
     """End the partition."""
     require(run.read(cut) is not None)
     run.write(cut, None)
 
 
-def is_cut_off(run: TrackedRun, layout: Layout, message: Message) -> bool:
+def is_cut_off(run: Run, layout: Layout, message: Message) -> bool:
     """Return whether the partition separates the message's ends, without observing the sides."""
     src, dst = message.src, message.dst
     if layout.partition is None or src is None:

@@ -99,6 +99,34 @@ class Instance:
         return " ".join([f"{self.name}{call}", *map(repr, from_network)])
 
 
+@dataclass(frozen=True)
+class Occurrence:
+    """One step of a trace, or one evaluation of a predicate."""
+
+    instance: Instance
+    enabled: bool
+    """False if a guard failed; the step then has no effect."""
+    chosen: tuple[Any, ...]
+    """The results of `choose`, in order."""
+    sent: tuple[Message, ...]
+    recorded: tuple[Event, ...]
+    """The invocations and completions of client operations."""
+    removed: tuple[Message, ...]
+    """The messages that left the network, by delivery or loss."""
+    delivered: Message | None
+    """The message that was delivered, duplicated or lost."""
+    writes: tuple[tuple[Place, Any, Any], ...]
+    """Variables whose value changed: place, before, after."""
+    result: Any
+    """The method's return value."""
+    exception: BaseException | None
+
+    @property
+    def label(self) -> str:
+        """The label for traces, including the delivered message."""
+        return self.instance.label(self.delivered)
+
+
 # -- steps
 
 
@@ -129,8 +157,8 @@ def action_step(model: Model, declared: Declared, args: tuple[Any, ...]) -> Inst
 def batch_steps(model: Model) -> Iterator[Instance]:
     """Yield each handler of batches at each node that it may run at."""
     for declared in model.declared("receive"):
-        for node in model.layout.nodes if declared.takes_several else ():
-            if isinstance(node, declared.options["nodes"]):
+        for node in model.layout.nodes:
+            if declared.takes_several and isinstance(node, declared.options["nodes"]):
                 receive_batch = partial(_receive_batch, model=model, declared=declared, node=node)
                 yield Instance("receive", declared.name, (node,), declared.function, receive_batch)
 
@@ -253,8 +281,10 @@ def _peek(run: TrackedRun, delivery: Delivery) -> Message:
 def predicate_instances(model: Model, selected: Collection[str]) -> Iterator[Instance]:
     """Yield the instances that are evaluated on every state or step: properties, @bound and @ends."""
     for kind in PREDICATES:
-        for declared in model.declared(kind) if kind not in MONITORED else ():
-            for args in model.instances_of(declared) if declared.name in selected else ():
+        for declared in model.declared(kind):
+            if kind in MONITORED or declared.name not in selected:
+                continue
+            for args in model.instances_of(declared):
                 if kind == TEMPORAL:
                     yield from _formula_instances(model, declared, args)
                     continue
@@ -311,31 +341,3 @@ def _assign(run: TrackedRun, model: Model, declared: Declared, spec: Model, args
             f"{declared}: require(...) is only for actions; a refinement mapping must be defined in every "
             "state"
         ) from None
-
-
-@dataclass(frozen=True)
-class Occurrence:
-    """One step of a trace, or one evaluation of a predicate."""
-
-    instance: Instance
-    enabled: bool
-    """False if a guard failed; the step then has no effect."""
-    chosen: tuple[Any, ...]
-    """The results of `choose`, in order."""
-    sent: tuple[Message, ...]
-    recorded: tuple[Event, ...]
-    """The invocations and completions of client operations."""
-    removed: tuple[Message, ...]
-    """The messages that left the network, by delivery or loss."""
-    delivered: Message | None
-    """The message that was delivered, duplicated or lost."""
-    writes: tuple[tuple[Place, Any, Any], ...]
-    """Variables whose value changed: place, before, after."""
-    result: Any
-    """The method's return value."""
-    exception: BaseException | None
-
-    @property
-    def label(self) -> str:
-        """The label for traces, including the delivered message."""
-        return self.instance.label(self.delivered)

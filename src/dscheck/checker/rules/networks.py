@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.nodes import Node
-    from dscheck.checker.rules.runs.tracked_run import TrackedRun
+    from dscheck.checker.rules.runs.slot_run import SlotRun
 
 
 @dataclass(frozen=True)
@@ -53,7 +53,7 @@ class Delivery:
     dst: Node
     subject: Message | Channel
     """For labels: the message, or the channel if the message depends on the state."""
-    peek: Callable[[TrackedRun], Message | None]
+    peek: Callable[[SlotRun], Message | None]
     """Observes and returns the message to deliver, if there is one."""
     presence: Observation
     """The first observation of `peek`; its result 0 means that there is no message."""
@@ -84,25 +84,25 @@ class Network(ABC):
         return self._places.get(key(place.key)) is place
 
     @abstractmethod
-    def put(self, run: TrackedRun, message: Message) -> None: ...
+    def put(self, run: SlotRun, message: Message) -> None: ...
 
     @abstractmethod
-    def take(self, run: TrackedRun, message: Message) -> None:
+    def take(self, run: SlotRun, message: Message) -> None:
         """Remove `message`, which a delivery has peeked at."""
 
     @abstractmethod
-    def contains(self, run: TrackedRun, message: Message) -> bool: ...
+    def contains(self, run: SlotRun, message: Message) -> bool: ...
 
-    def copies(self, run: TrackedRun, message: Message) -> int:
+    def copies(self, run: SlotRun, message: Message) -> int:
         """Return the number of copies of a message that is in flight."""
         return 1
 
     @abstractmethod
-    def count(self, run: TrackedRun, message_filter: MessageFilter) -> int:
+    def count(self, run: SlotRun, message_filter: MessageFilter) -> int:
         """Return the number of distinct matching messages."""
 
     @abstractmethod
-    def select(self, run: TrackedRun, message_filter: MessageFilter) -> list[Message]:
+    def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
         """Return the distinct matching messages, in no particular order."""
 
     def find_collection(self, message_filter: MessageFilter) -> Collection | None:
@@ -168,10 +168,10 @@ class UnorderedNetwork(Network):
     def place_for_key(self, place_key: Any) -> Place:
         return self.place(place_key)
 
-    def count(self, run: TrackedRun, message_filter: MessageFilter) -> int:
+    def count(self, run: SlotRun, message_filter: MessageFilter) -> int:
         return run.size(self._collection_for(message_filter))
 
-    def select(self, run: TrackedRun, message_filter: MessageFilter) -> list[Message]:
+    def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
         return [place.key for place in run.member_places(self._collection_for(message_filter))]  # type: ignore[misc]
 
     def find_collection(self, message_filter: MessageFilter) -> Collection:
@@ -179,7 +179,7 @@ class UnorderedNetwork(Network):
 
     def delivery(self, message: Message) -> Delivery:
 
-        def peek(run: TrackedRun) -> Message | None:
+        def peek(run: SlotRun) -> Message | None:
             return message if self.contains(run, message) else None
 
         handler = self._model.handler(message)
@@ -198,13 +198,13 @@ class UnorderedNetwork(Network):
 class SetNetwork(UnorderedNetwork):
     """A network that merges equal messages."""
 
-    def put(self, run: TrackedRun, message: Message) -> None:
+    def put(self, run: SlotRun, message: Message) -> None:
         run.write(self.place(message), True)
 
-    def take(self, run: TrackedRun, message: Message) -> None:
+    def take(self, run: SlotRun, message: Message) -> None:
         run.write(self.place(message), False)
 
-    def contains(self, run: TrackedRun, message: Message) -> bool:
+    def contains(self, run: SlotRun, message: Message) -> bool:
         return bool(run.read(self.place(message)))
 
     def _presence(self, message: Message) -> Observation:
@@ -216,28 +216,21 @@ class BagNetwork(UnorderedNetwork):
 
     zero = 0
 
-    def put(self, run: TrackedRun, message: Message) -> None:
+    def put(self, run: SlotRun, message: Message) -> None:
         run.operate(self.place(message), "one more", lambda count: count + 1)
 
-    def take(self, run: TrackedRun, message: Message) -> None:
+    def take(self, run: SlotRun, message: Message) -> None:
         run.operate(self.place(message), "one less", lambda count: count - 1)
 
-    def contains(self, run: TrackedRun, message: Message) -> bool:
+    def contains(self, run: SlotRun, message: Message) -> bool:
         """Observe only whether there is a copy, not how many."""
         return bool(run.view(self.place(message), "present", bool))
 
-    def copies(self, run: TrackedRun, message: Message) -> int:
+    def copies(self, run: SlotRun, message: Message) -> int:
         return int(run.read(self.place(message)))
 
     def _presence(self, message: Message) -> Observation:
         return self._slots[self.place(message)].view("present", bool).observation
-
-
-def create_network(model: Model, slots: Slots) -> Network:
-    kind = NETWORK_KINDS[model.network]
-    if kind.is_ordered:
-        return FifoNetwork(model, slots)
-    return BagNetwork(model, slots) if kind.counts_copies else SetNetwork(model, slots)
 
 
 class Queue(ComparedByIdentity):
@@ -313,13 +306,13 @@ class FifoNetwork(Network):
     def place_for_key(self, place_key: Any) -> Place:
         return self._place(key(place_key), "channel", self._empty, place_key, "channels")
 
-    def put(self, run: TrackedRun, message: Message) -> None:
+    def put(self, run: SlotRun, message: Message) -> None:
         run.operate(self.place(message), ("push", key(message)), lambda queue: queue.push(message))
 
-    def take(self, run: TrackedRun, message: Message) -> None:
+    def take(self, run: SlotRun, message: Message) -> None:
         run.operate(self.place(message), "pop", Queue.pop)
 
-    def contains(self, run: TrackedRun, message: Message) -> bool:
+    def contains(self, run: SlotRun, message: Message) -> bool:
         """Observe only whether the queue contains the message."""
         identity = key(message)
         is_present = run.view(
@@ -327,7 +320,7 @@ class FifoNetwork(Network):
         )
         return bool(is_present)
 
-    def count(self, run: TrackedRun, message_filter: MessageFilter) -> int:
+    def count(self, run: SlotRun, message_filter: MessageFilter) -> int:
         return sum(
             run.view(
                 channel,
@@ -337,7 +330,7 @@ class FifoNetwork(Network):
             for channel in run.member_places(self._collection("channels"))
         )
 
-    def select(self, run: TrackedRun, message_filter: MessageFilter) -> list[Message]:
+    def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
         return [
             message
             for channel in run.member_places(self._collection("channels"))
@@ -355,7 +348,7 @@ class FifoNetwork(Network):
             head = queue.head
             return head if head is not None and self._model.handler(head).name == handler.name else None
 
-        def peek(run: TrackedRun) -> Message | None:
+        def peek(run: SlotRun) -> Message | None:
             return run.view(channel, name, head_for)  # type: ignore[no-any-return]
 
         channel_label = Channel(message.src, message.dst)
@@ -370,3 +363,10 @@ class FifoNetwork(Network):
 
 def _distinct_matches(queue: Queue, message_filter: MessageFilter) -> tuple[Message, ...]:
     return tuple({key(m): m for m in queue if message_filter.matches(m)}.values())
+
+
+def create_network(model: Model, slots: Slots) -> Network:
+    kind = NETWORK_KINDS[model.network]
+    if kind.is_ordered:
+        return FifoNetwork(model, slots)
+    return BagNetwork(model, slots) if kind.counts_copies else SetNetwork(model, slots)

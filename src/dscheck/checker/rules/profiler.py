@@ -21,8 +21,7 @@ from dscheck.common.user_frames import is_dscheck, is_user_code
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
-    from dscheck.checker.rules.runs.tracked_run import Observe
-    from dscheck.checker.rules.slot import Observation
+    from dscheck.checker.rules.slot import Observation, Observe
 
 _SAMPLE_SPACING: Final = 16
 """After n runs of a method, the next n / 16 are not sampled."""
@@ -133,7 +132,7 @@ _is_dscheck, _is_user_code = cache(is_dscheck), cache(is_user_code)
 
 def _find_model_line(frame: FrameType | None, model_file: str) -> _Line | None:
     """Return the innermost line of the model's code in the running method; None if dscheck itself reads."""
-    while frame is not None and frame.f_globals.get("__name__") != "dscheck.checker.rules.system":
+    while frame is not None and frame.f_globals.get("__name__") != "dscheck.checker.rules.compiled_model":
         file = frame.f_code.co_filename
         if file == model_file or _is_user_code(file):  # the model may be installed among the libraries
             return file, frame.f_lineno

@@ -50,6 +50,10 @@ class Observation:
     """For a next member: the position at which the search starts. See `Group.next`."""
 
 
+Observe = Callable[[Observation], int]
+"""Supplies the result of an observation."""
+
+
 class Update(ABC):
     """A blind update that can also be applied directly to value numbers."""
 

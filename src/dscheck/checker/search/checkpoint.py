@@ -21,7 +21,6 @@ from dscheck.common.version import version
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
-    from dscheck.checker.search.reduction.symmetry import SymmetryReduction
     from dscheck.checker.search.request import Request
 
 SCHEMA: Final = CHECKPOINT.schema
@@ -128,15 +127,15 @@ class Checkpoint:
             with suppress(CheckpointError):  # the former version is resumed too
                 self._save()
 
-    def restore_symmetry(self, reduction: SymmetryReduction, system: System) -> None:
-        """Restore the symmetry classes that the previous process used last."""
-        if "exchanges" in self._manifest:
-            reduction.restore(system, self._manifest["exchanges"])
+    @property
+    def symmetry_classes(self) -> dict[str, Any] | None:
+        """The saved form of the symmetry classes that the previous process used last."""
+        return self._manifest.get("exchanges")
 
-    def restart(self, reduction: SymmetryReduction) -> None:
+    def restart(self, symmetry_classes: dict[str, Any]) -> None:
         """Discard all states, because the search restarts with other symmetry classes."""
         self._journal.unlink(missing_ok=True)
-        self._manifest["exchanges"] = reduction.saved_form
+        self._manifest["exchanges"] = symmetry_classes
         self._save()
 
     @property

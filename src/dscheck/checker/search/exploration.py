@@ -146,15 +146,15 @@ class Exploration:
                 check_formula_sizes(self._system)
                 self._reduction = SymmetryReduction(self._system, self._request)
                 self._reduction.can_pause = self._checkpoint is None and self._pool is None
-                if self._checkpoint is not None:
-                    self._checkpoint.restore_symmetry(self._reduction, self._system)
+                if self._checkpoint is not None and self._checkpoint.symmetry_classes is not None:
+                    self._reduction.restore(self._system, self._checkpoint.symmetry_classes)
                 while report is None:
                     with self._reduction.fall_back_on_error():
                         self._prepare()
                         report = self._run_engine(report_progress if progress else None)
                         report = self._reduction.accept_or_refine(self._system, self._search, report)
                     if report is None and self._checkpoint is not None:
-                        self._checkpoint.restart(self._reduction)
+                        self._checkpoint.restart(self._reduction.saved_form)
                 if report.finding is None:
                     liveness = self._check_liveness(report, report_progress if progress else None)
                     self._audit_view(report, liveness)

@@ -17,7 +17,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.rules.audits.hidden_state import hidden_state_error
+from dscheck.checker.rules.compiled_model import hidden_state_error
 from dscheck.checker.rules.instances import STEPS, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.system import System

@@ -48,7 +48,14 @@ class Attempt:
         self.model, self.request, self._budget = model, request, budget
         self.logs = [open_log(name, source, request.read_options) for name, source in request.sources]
         context = Context.create(model, request.properties)
-        self.interpreter = Interpreter(context, request, self._poll)
+        self.interpreter = Interpreter(
+            context,
+            request.properties,
+            self._poll,
+            complete_sends=request.complete_sends,
+            counts_copies=request.counts_copies,
+            sends_are_inline=request.sends_are_inline,
+        )
         self.reader = EventReader(self.interpreter, request)
         self.search: Search | None = None
         self.streams: list[Stream] = []

@@ -22,9 +22,8 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.trace_validation.inputs.line_records import Prefix
 from dscheck.trace_validation.inputs.time_stamps import is_time_stamp
 from dscheck.trace_validation.readings import LogError, Reading
-from dscheck.trace_validation.semantics.liberties import list_guessed_parameters
 from dscheck.trace_validation.semantics.matching import matches
-from dscheck.trace_validation.semantics.steps import get_actor, list_arguments
+from dscheck.trace_validation.semantics.steps import get_actor, list_arguments, list_guessed_parameters
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.inputs.events import Event

@@ -13,12 +13,7 @@ from dscheck.trace_validation.readings import Facts, LogError, Reading
 from dscheck.trace_validation.semantics.execution import Context, Execution
 from dscheck.trace_validation.semantics.facts import Variables
 from dscheck.trace_validation.semantics.invariants import Invariants
-from dscheck.trace_validation.semantics.liberties import (
-    Liberties,
-    Liberty,
-    add_liberty,
-    list_guessed_parameters,
-)
+from dscheck.trace_validation.semantics.liberties import Liberties, Liberty, add_liberty
 from dscheck.trace_validation.semantics.matching import (
     ATOMS,
     abridge,
@@ -50,13 +45,13 @@ from dscheck.trace_validation.semantics.steps import (
     fits_label,
     get_actor,
     get_step_name,
+    list_guessed_parameters,
 )
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.rules.instances import Instance
-    from dscheck.trace_validation.request import Request
     from dscheck.trace_validation.semantics.facts import Accessor
 
 _ANY_STEP: Final = Reading()
@@ -72,16 +67,25 @@ class SavedStep(Reading):
 class Interpreter:
     """Applies readings to the states of one model."""
 
-    def __init__(self, context: Context, request: Request, poll: Callable[[], None]) -> None:
-        """`poll` is called before each run of a step."""
-        self.context, self._poll, self._complete_sends = context, poll, request.complete_sends
-        self._counts_copies, self._sends_are_inline = request.counts_copies, request.sends_are_inline
-        if request.counts_copies:
+    def __init__(
+        self,
+        context: Context,
+        properties: Collection[str],
+        poll: Callable[[], None],
+        *,
+        complete_sends: bool,
+        counts_copies: bool,
+        sends_are_inline: bool,
+    ) -> None:
+        """`poll` is called before each run of a step. `Request` describes the other arguments."""
+        self.context, self._poll, self._complete_sends = context, poll, complete_sends
+        self._counts_copies, self._sends_are_inline = counts_copies, sends_are_inline
+        if counts_copies:
             context.network.count_equal_messages()
         self._declared_values = dict(context.base.cells)
         self.variables = Variables(context)
         self.steps = Steps(context, self.variables)
-        self.invariants = Invariants(context, request.properties)
+        self.invariants = Invariants(context, properties)
         self.mismatches: list[Mismatch] | None = None
         """If not None, collects the reasons why readings fail."""
         self.first_violation: tuple[str, Location] | None = None

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping
 from enum import Enum
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from dscheck.common.formatting import plural
-from dscheck.trace_validation.semantics.steps import list_arguments
-
-if TYPE_CHECKING:
-    from dscheck.checker.rules.instances import Instance
 
 LIBERTIES_PREFIX: Final = "liberties: "
 _MAX_SUBJECTS: Final = 4
@@ -38,16 +34,6 @@ Liberties = Mapping[tuple[Liberty, str], int]
 
 def add_liberty(liberties: Liberties, kind: Liberty, subject: str = "", count: int = 1) -> Liberties:
     return {**liberties, (kind, subject): liberties.get((kind, subject), 0) + count}
-
-
-def list_guessed_parameters(parameters: Sequence[str], candidates: Iterable[Instance]) -> dict[int, str]:
-    """Return the parameters, by position, in which the steps differ that one record may mean."""
-    arguments = list_arguments(candidates)
-    return {
-        index: name
-        for index, name in enumerate(parameters)
-        if any(args[index] != arguments[0][index] for args in arguments)
-    }
 
 
 def count_by_kind(liberties: Liberties) -> dict[str, int]:

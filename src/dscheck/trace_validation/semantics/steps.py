@@ -112,6 +112,16 @@ def list_arguments(steps: Iterable[Instance]) -> Sequence[tuple[Any, ...]]:
     return steps.combinations if isinstance(steps, _LazySteps) else [step.args for step in steps]
 
 
+def list_guessed_parameters(parameters: Sequence[str], candidates: Iterable[Instance]) -> dict[int, str]:
+    """Return the parameters, by position, in which the steps differ that one record may mean."""
+    arguments = list_arguments(candidates)
+    return {
+        index: name
+        for index, name in enumerate(parameters)
+        if any(args[index] != arguments[0][index] for args in arguments)
+    }
+
+
 class Steps:
     """Finds steps by name, arguments and message."""
 

@@ -9,28 +9,30 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice, zip_longest
+from math import ceil
 from random import Random
 from typing import TYPE_CHECKING
 
+from dscheck.checker.rules.compiled_model import describe_divergence, hidden_state_error
 from dscheck.checker.rules.instances import SYMMETRY_CHECK
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import Diverged
 from dscheck.checker.rules.slot import Observation
-from dscheck.checker.rules.slot_table import Slots
-from dscheck.common.errors import HiddenState
 from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
     from dscheck.checker.rules.audits.surroundings import Surroundings
-    from dscheck.checker.rules.instances import Instance
-    from dscheck.checker.rules.system import System
+    from dscheck.checker.rules.compiled_model import CompiledModel
+    from dscheck.checker.rules.direct.runner import DirectRunner
 
 _SAMPLE_AFTER_CHANGE, _SECONDS_AFTER_CHANGE, _ROUNDS = 1000, 3.0, 3
 """Limits of the extended audit, for a model that has changed an object outside the state."""
 
 
-def audit(system: System, sample: int | None, seconds: float | None, seed: int) -> int:
+def audit(
+    system: CompiledModel, direct: DirectRunner, sample: int | None, seconds: float | None, seed: int
+) -> int:
     """Re-run a sample of the stored footprints, or all, within a time limit; return how many were run."""
     budget = Budget(Limits(seconds=seconds))
     surroundings = system.surroundings
@@ -43,7 +45,7 @@ def audit(system: System, sample: int | None, seconds: float | None, seed: int) 
             break
         _check_footprint(system, tree, path, leaf)
         count += 1
-    system.direct.audit(budget)
+    direct.audit(budget)
     if surroundings is not None and surroundings.changed:
         if sample is not None:
             sample = _SAMPLE_AFTER_CHANGE + system.python_calls // 1000
@@ -54,7 +56,7 @@ def audit(system: System, sample: int | None, seconds: float | None, seed: int) 
 
 
 def _audit_changes(
-    system: System,
+    system: CompiledModel,
     surroundings: Surroundings,
     footprints: list[tuple[int, Path, int]],
     budget: Budget,
@@ -64,8 +66,8 @@ def _audit_changes(
     Each is repeated with earlier contents of these objects, and then while the changes accumulate.
     """
     with surroundings.preserve():
-        first, *later = surroundings.versions()
-        for version in (None, first, *later, *[None] * _ROUNDS):
+        accumulating = [None] * _ROUNDS  # None restores nothing
+        for version in (None, *surroundings.versions(), *accumulating):
             for footprint in footprints:
                 if budget.is_expired:
                     return
@@ -75,20 +77,22 @@ def _audit_changes(
         surroundings.check()
 
 
-def _sample_footprints(system: System, sample: int | None, random: Random) -> Iterator[tuple[int, Path, int]]:
+def _sample_footprints(
+    system: CompiledModel, sample: int | None, random: Random
+) -> Iterator[tuple[int, Path, int]]:
     """Yield footprints that came from Python runs. A sample has a quota per tree, enabled runs first."""
     trees = _interleave_trees(system, random)
-    quota = None if sample is None else -(-sample // max(len(trees), 1))
+    quota = None if sample is None else ceil(sample / max(len(trees), 1))
     for tree in trees:
         delivery = system.instances[tree].delivery
         builtin_path = [(delivery.presence.number, 0)] if delivery else None
-        learned = [footprint for footprint in system.rules.footprints(tree) if footprint[0] != builtin_path]
+        learned = [(path, leaf) for path, leaf in system.rules.footprints(tree) if path != builtin_path]
         random.shuffle(learned)
         learned.sort(key=lambda footprint: footprint[1] == DISABLED)
         yield from ((tree, path, leaf) for path, leaf in learned[:quota])
 
 
-def _interleave_trees(system: System, random: Random) -> list[int]:
+def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
     """Return all trees in random order, taking the methods round-robin."""
     trees_by_method: dict[str, list[int]] = {}
     for tree, instance in enumerate(system.instances):
@@ -99,7 +103,7 @@ def _interleave_trees(system: System, random: Random) -> list[int]:
     return [tree for turn in zip_longest(*trees_by_method.values()) for tree in turn if tree is not None]
 
 
-def _check_footprint(system: System, tree: int, path: Path, leaf: int) -> None:
+def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int) -> None:
     """Re-run an instance on the stored observation results; raise HiddenState if it diverges."""
     results, slots = dict(path), system.encoding.slots
 
@@ -120,31 +124,3 @@ def _check_footprint(system: System, tree: int, path: Path, leaf: int) -> None:
         raise hidden_state_error(
             system.instances[tree], describe_divergence(slots, None, None), system.surroundings
         )
-
-
-def describe_divergence(slots: Slots, expected: int | None, actual: int | None) -> str:
-    """Describe where two runs diverge. A code is an observation, minus a choice's arity, or None (end)."""
-    if expected is None and actual is None:
-        return "it had a different outcome"
-    return f"this time it {_describe_code(slots, actual)} where it {_describe_code(slots, expected)} before"
-
-
-def _describe_code(slots: Slots, code: int | None) -> str:
-    if code is None:
-        return "ended"
-    return f"chose between {-code} options" if code < 0 else f"observed {slots.describe(code)}"
-
-
-def hidden_state_error(
-    instance: Instance, divergence: str, surroundings: Surroundings | None = None
-) -> HiddenState:
-    """Return the error for an instance that is not a function of the state."""
-    changed = (
-        f"The model has changed {surroundings.changed}. " if surroundings and surroundings.changed else ""
-    )
-    return HiddenState(
-        f"{instance.label()} ({instance.source.__qualname__}) depends on something that is not in the state: "
-        f"{divergence}, although all its observations were the same. {changed}"
-        "Does it use a global, a mutable default, a variable of an enclosing function, the time or random "
-        "numbers? Declare such state with var(...), and use choose(...) for nondeterminism."
-    )

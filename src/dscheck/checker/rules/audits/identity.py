@@ -29,7 +29,8 @@ from dscheck.common.limits import Budget, raise_if_out_of_memory
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.rules.system import System
+    from dscheck.checker.rules.compiled_model import CompiledModel
+    from dscheck.checker.rules.direct.runner import DirectRunner
 
 _MAX_SAMPLED_CHOICES: Final = 8
 _MAX_COMPARED_RUNS: Final = 20_000
@@ -42,7 +43,7 @@ Read = Callable[[Place, Any], Any]
 class _ObjectRun(TrackedRun):
     """A run that reads whole values, and takes their objects from a function."""
 
-    def __init__(self, system: System, state: State, read: Read, picks: Sequence[int] = ()) -> None:
+    def __init__(self, system: CompiledModel, state: State, read: Read, picks: Sequence[int] = ()) -> None:
         super().__init__(system.encoding, observe_state(state), picks)
         self._read = read
         self.earlier: _ObjectRun = self
@@ -85,8 +86,8 @@ class _Visit:
 class IdentityAudit:
     """Keeps a sample of the states on which a system's methods have run."""
 
-    def __init__(self, system: System) -> None:
-        self._system = system
+    def __init__(self, system: CompiledModel, direct: DirectRunner) -> None:
+        self._system, self._direct = system, direct
         self._counts: Counter[str] = Counter()
         self._samples: list[tuple[int, State]] = []
         self._constants: dict[int, Any] = {}
@@ -96,7 +97,8 @@ class IdentityAudit:
         """Keep the runs number 1, 2, 3, 4, 6, 8, 12, 16, ... of each method."""
         name = self._system.instances[tree].name
         self._counts[name] = count = self._counts[name] + 1
-        if count // (count & -count) <= 3:
+        lowest_bit = count & -count
+        if count in (lowest_bit, 3 * lowest_bit):
             self._samples.append((tree, state))
 
     def find_dependent_method(self, counterexample: Sequence[EngineStep], budget: Budget) -> str:
@@ -117,7 +119,7 @@ class IdentityAudit:
 
         taken = [(tree, before) for (_, _, before), (tree, _, _) in pairwise(counterexample)]
         checked = [(tree, state) for _, _, state in counterexample[-1:] for tree in system.trees(*PREDICATES)]
-        for tree, state in [*checked, *taken, *self._samples, *system.direct.list_sampled_runs()]:
+        for tree, state in [*checked, *taken, *self._samples, *self._direct.list_sampled_runs()]:
             if budget.is_expired:
                 break
             for picks in self._list_picks(tree, state):
@@ -220,7 +222,9 @@ class IdentityAudit:
             tracked = system.run(tree, observe_state(state), ())
             self._compare(tree, visit, self._start_run(visit), self._outcome_of(tree, state, tracked))
             is_expanded &= bool(tracked.result) or system.instances[tree].kind not in ("bound", "always")
-        for tree in system.trees(*STEPS) if is_expanded else ():
+        if not is_expanded:
+            return
+        for tree in system.trees(*STEPS):
             for tracked in system.runs(tree, state):
                 run, after = self._start_run(visit, tracked.run.picks), self._outcome_of(tree, state, tracked)
                 self._compare(tree, visit, run, after)

@@ -41,27 +41,30 @@ _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send"
 """Names that access the state, besides those of variables."""
 
 
-def _nested_codes(code: CodeType) -> Iterator[CodeType]:
+def nested_codes(code: CodeType) -> Iterator[CodeType]:
     """Yield a code object, and those of the functions and comprehensions in it."""
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _nested_codes(constant)
+            yield from nested_codes(constant)
 
 
 def _used_names(code: CodeType) -> set[str]:
     """Return the globals and attributes that a function names, and its free variables with a prefix."""
-    return {name for nested in _nested_codes(code) for name in nested.co_names} | {
-        _FREE_PREFIX + n for n in code.co_freevars
-    }
+    names = {name for nested in nested_codes(code) for name in nested.co_names}
+    return names | {_FREE_PREFIX + name for name in code.co_freevars}
+
+
+def _codes_with(code: CodeType, operation: str) -> Iterator[CodeType]:
+    """Yield the nested code objects that have an opcode. Each instruction is an opcode and one more byte."""
+    return (nested for nested in nested_codes(code) if opmap[operation] in nested.co_code[::2])
 
 
 def _bound_names(code: CodeType, operation: str) -> set[str]:
     """Return the names that a function binds with one opcode: STORE_GLOBAL, STORE_DEREF or IMPORT_NAME."""
-    candidates = (nested for nested in _nested_codes(code) if opmap[operation] in nested.co_code[::2])
     return {
         instruction.argval
-        for nested in candidates
+        for nested in _codes_with(code, operation)
         for instruction in get_instructions(nested)
         if instruction.opname == operation
     }
@@ -83,12 +86,15 @@ class Reachable:
         self._modules = {cls.__module__ for cls in classes if cls not in (*Model.__mro__, *Node.__mro__)}
         self._state_names = {*_STATE_ACCESSORS, *(name for cls in classes for name in variables_of(cls))}
         self._mentions: dict[str, set[str]] = {}
+        """For the name of each function: the names that it uses."""
         self._setup_only = self._find_setup_methods(type(model))
         self._seen: dict[int, Any] = {}
         self._bound: set[tuple[int, str]] = set()
         self._owned: deque[tuple[str, Any]] = deque((str(owner), owner) for owner in self._owners)
+        """The objects to visit, with their names, that belong to the model, its nodes or their classes."""
         self._owned += [(cls.__name__, cls) for cls in classes]
         self._shared: deque[tuple[str, Any]] = deque(model.params.items())
+        """The other objects to visit, such as globals. Changing one is not an error by itself."""
         self._seen.update((id(value), value) for value in model.params.values())
         self._walk(self._owned, is_owned=True)
         for value in model.params.values():  # these belong to the caller
@@ -174,7 +180,7 @@ class Reachable:
             return
         names = _used_names(code)
         self.may_compare_identity |= not names.isdisjoint(("id", "is_", "is_not")) or any(
-            opmap["IS_OP"] in nested.co_code[::2] for nested in _nested_codes(code)
+            _codes_with(code, "IS_OP")
         )
         for method in sorted(names & self._setup_only.keys()):  # also used outside of setup
             yield from ((method, member) for member in self._setup_only[method])

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.plain.state import PlainState
     from dscheck.checker.rules.encoding import Encoding
-    from dscheck.checker.rules.runs.footprint import Effects
+    from dscheck.checker.rules.runs.slot_run import Effects
     from dscheck.checker.rules.slot import Slot
 
 
@@ -117,10 +117,14 @@ def _describe_class(cls: Any) -> tuple[str, list[str]]:
 
 
 class EncodedRun(PlainRun):
-    """It leaves the encoding of messages and operations to tracked runs, and caches their effects."""
+    """A plain run with the model's network and monitors.
+
+    Messages and operations are encoded by repeating them in a tracked run, whose effects are cached.
+    """
 
     def __init__(self, encoding: Encoding, abstract: Encoding | None) -> None:
-        super().__init__(encoding.model, *([abstract.model] if abstract else []))
+        models = [encoding.model, abstract.model] if abstract else [encoding.model]
+        super().__init__(*models)
         self.encoded = EncodedState(encoding, self.state, encoding.rules)
         self.abstract = EncodedState(abstract, self.state, encoding.rules) if abstract else None
         self.taken: list[Message] = []
@@ -141,18 +145,22 @@ class EncodedRun(PlainRun):
 
     def read(self, place: Place) -> Any:
         home = self.state.homes.get(place)
-        return home[0][home[1]] if home else self._encoding.slots.value(place, self.encoded.numbers)
+        if home is None:
+            return self._encoding.slots.value(place, self.encoded.numbers)
+        container, name = home
+        return container[name]
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
         step, self.step = self.step, None
         if step is None:
             raise Unsupported
-        self.load(step[0])
+        backward, forward = step
+        self.load(backward)
         try:
             result = function()
             return result if isinstance(result, Node) else detach(result)
         finally:
-            self.load(step[1])
+            self.load(forward)
             self.step = step
 
     # -- messages and operations

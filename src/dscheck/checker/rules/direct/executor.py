@@ -22,8 +22,9 @@ from dscheck.common.limits import raise_if_out_of_memory
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectQuery, DirectReply
+    from dscheck.checker.rules.compiled_model import CompiledModel
+    from dscheck.checker.rules.direct.policy import Policy
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
-    from dscheck.checker.rules.system import System
 
 _TIMING_STRIDE: Final = 32
 
@@ -42,12 +43,12 @@ class _Evaluators(dict[int, Callable[[], "DirectReply"]]):
 class Executor:
     """Runs the instances of one system. After an exception, such as Ctrl-C, it must not be used again."""
 
-    def __init__(self, system: System) -> None:
+    def __init__(self, system: CompiledModel, policy: Policy) -> None:
         self.declined: set[int] = set()
         """The trees whose direct run has failed."""
         self.timings: defaultdict[int, float] = defaultdict(float)
         """The seconds of each tree in a sample of the last batch."""
-        self._system = system
+        self._system, self._policy = system, policy
         self._run = EncodedRun(system.encoding, system.spec.encoding if system.spec else None)
         self._state = self._run.state
         self._evaluators = _Evaluators(self._build_evaluator)
@@ -124,7 +125,7 @@ class Executor:
         if instance.kind == "refines":
             return partial(self._map, tree, perform)
         state, if_true = self._state, system.encode_result(instance, 1)
-        method = system.direct.policy.method_of(tree)
+        method = self._policy.method_of(tree)
         is_bool = instance.kind != "leads_to" and instance.formula is None
 
         def evaluate() -> int:
@@ -135,7 +136,7 @@ class Executor:
                 leaf = 0
             else:
                 leaf = system.encode_result(instance, perform())
-                method.has_trigger |= leaf >= 2
+                method.has_trigger |= leaf >= 2  # the first condition of a @leads_to holds
             if state.written or state.deferred:
                 self._finish_reading()
                 if state.written:

@@ -8,13 +8,13 @@ from itertools import chain
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.rules.audits.hidden_state import hidden_state_error
+from dscheck.checker.rules.compiled_model import hidden_state_error
 from dscheck.checker.rules.direct.policy import Direct, Policy
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectQuery, DirectReply
+    from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.executor import Executor
-    from dscheck.checker.rules.system import System
     from dscheck.common.limits import Budget
 
 _MAX_SAMPLES: Final = 64
@@ -25,7 +25,7 @@ _LISTED_SAMPLES: Final = 8
 class DirectRunner:
     """Plans and makes the direct runs of one system."""
 
-    def __init__(self, system: System, mode: Direct) -> None:
+    def __init__(self, system: CompiledModel, mode: Direct) -> None:
         self.policy = Policy(system.instances, mode)
         self._system = system
         self._executor: Executor | None = None
@@ -59,7 +59,8 @@ class DirectRunner:
         for tree in self._executor.declined:
             self.policy.method_of(tree).is_eligible = False
         system.python_calls += len(replies)
-        self._sample((self._executor.state, *queries[-1][1:]), replies)
+        _, last_trees, last_steps = queries[-1]
+        self._sample((self._executor.state, last_trees, last_steps), replies)
         return replies
 
     def _answer(self, queries: list[DirectQuery]) -> list[DirectReply] | None:
@@ -71,7 +72,7 @@ class DirectRunner:
         system = self._system
         executor, self._executor = self._executor, None  # an exception leaves it unusable
         try:
-            executor = executor or Executor(system)
+            executor = executor or Executor(system, self.policy)
         except Unsupported:
             self._is_supported = False
             return None
@@ -84,26 +85,31 @@ class DirectRunner:
 
     def _sample(self, query: DirectQuery, replies: list[DirectReply]) -> None:
         if self._batches % self._stride == 0:
-            self._samples.append((query, replies[-sum(map(len, _list_trees([query]))) :]))
+            reply_count = sum(map(len, _list_trees([query])))
+            self._samples.append((query, replies[-reply_count:]))
         self._batches += 1
         if len(self._samples) > _MAX_SAMPLES:
             self._samples, self._stride = self._samples[::2], 2 * self._stride
 
     def list_sampled_runs(self) -> Iterator[tuple[int, list[int]]]:
         """Yield the tree and the state of the direct runs in some of the sampled states."""
-        for (changes, trees, steps), _ in self._samples[:: -(len(self._samples) // _LISTED_SAMPLES + 1)]:
+        stride = len(self._samples) // _LISTED_SAMPLES + 1
+        for query, _ in self._samples[::-stride]:
+            changes, _, _ = query
             numbers = dict(changes)
             state = [numbers.get(slot, 0) for slot in range(max(numbers, default=0) + 1)]
-            yield from ((tree, state) for tree in {*chain.from_iterable(_list_trees([([], trees, steps)]))})
+            yield from ((tree, state) for tree in set(chain.from_iterable(_list_trees([query]))))
 
     def audit(self, budget: Budget) -> None:
         """Repeat the direct runs of some states; raise HiddenState if a result differs."""
-        for query, expected in self._samples if self._is_possible else ():
+        if not self._is_possible:
+            return
+        for query, expected in self._samples:
             if budget.is_expired:
                 return
             trees = chain.from_iterable(_list_trees([query]))
             for tree, first, second in zip(trees, expected, self._answer([query]) or (), strict=False):
-                if first not in ([], second):
+                if first not in ([], second):  # an empty reply leaves the tree to a tracked run
                     instance, surroundings = self._system.instances[tree], self._system.surroundings
                     raise hidden_state_error(instance, "it had a different outcome", surroundings)
 

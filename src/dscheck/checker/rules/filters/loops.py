@@ -17,9 +17,11 @@ from dscheck.checker.rules.filters.source import find_condition, find_target_spa
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.in_flight import MessageFilter
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
-    from dscheck.checker.rules.encoding import Encoding
-    from dscheck.checker.rules.runs.tracked_run import TrackedRun
+    from dscheck.checker.rules.networks import Network
+    from dscheck.checker.rules.runs.slot_run import SlotRun
+    from dscheck.checker.rules.slot_table import Slots
 
 MAX_FILTERS: Final = 512
 """Per loop; with further operands it is unfiltered. Each filter is applied to every new member."""
@@ -56,14 +58,14 @@ class _Site:
 class Loops:
     """The loops of one model over its tracked collections."""
 
-    def __init__(self, encoding: Encoding) -> None:
-        self._encoding = encoding
+    def __init__(self, layout: Layout, slots: Slots, network: Network) -> None:
+        self.layout, self.slots, self.network = layout, slots, network
         self._by_offset: dict[tuple[int, int, int], tuple[_Site | None, object]] = {}
         """By the ids of code and globals, and the offset. The second item keeps these objects alive."""
         self._by_target: dict[Hashable, _Site | None] = {}
         """The offset that a frame reports for a loop can change when the interpreter specialises it."""
 
-    def open(self, run: TrackedRun, frame: FrameType) -> Loop | None:
+    def open(self, run: SlotRun, frame: FrameType) -> Loop | None:
         """Return the loop for which the frame is fetching an element; None if it cannot skip any."""
         code, names = frame.f_code, frame.f_globals
         if code.co_filename == "<string>":  # it has no source, and may be new in every run
@@ -71,20 +73,20 @@ class Loops:
         where = id(code), id(names), frame.f_lasti
         if where not in self._by_offset:
             span = find_target_span(frame)
-            if (target := (*where[:2], span)) not in self._by_target:
+            if (target := (id(code), id(names), span)) not in self._by_target:
                 condition = find_condition(frame, span) if span else None
                 self._by_target[target] = _Site(condition, code) if condition else None
             self._by_offset[where] = self._by_target[target], (code, names)
-        site = self._by_offset[where][0]
-        return _FilteredLoop(site, frame, run, self._encoding) if site else None
+        site, _ = self._by_offset[where]
+        return _FilteredLoop(site, frame, run, self) if site else None
 
 
 class _FilteredLoop(Loop):
     """One execution of a loop."""
 
-    def __init__(self, site: _Site, frame: FrameType, run: TrackedRun, encoding: Encoding) -> None:
-        self._site, self._run, self._encoding = site, run, encoding
-        self._scope = Scope(frame, site.local_names, run, encoding.layout)
+    def __init__(self, site: _Site, frame: FrameType, run: SlotRun, loops: Loops) -> None:
+        self._site, self._run, self._loops = site, run, loops
+        self._scope = Scope(frame, site.local_names, run, loops.layout)
         self._current = current_run()
         self._values: list[Any] | None = None
         self._filter: _AdmittedFilter | None = None
@@ -104,7 +106,7 @@ class _FilteredLoop(Loop):
         return self._finite_members(collection, collection.universe)
 
     def messages(self, message_filter: MessageFilter) -> Iterator[Message]:
-        collection = self._encoding.network.find_collection(message_filter)
+        collection = self._loops.network.find_collection(message_filter)
         return self._open_members(collection) if collection else self._run.list_in_flight(message_filter)
 
     def _finite_members(self, collection: Collection, universe: tuple[Any, ...]) -> Iterator[Any]:
@@ -121,7 +123,7 @@ class _FilteredLoop(Loop):
 
     def _open_members(self, collection: Collection) -> Iterator[Any]:
         """Yield the members that the collection has now, whatever the loop's body changes."""
-        run, slots, first = self._run, self._encoding.slots, self._update_filter()
+        run, slots, first = self._run, self._loops.slots, self._update_filter()
         changes = run.list_changes(collection)
         if first is None:
             yield from (place.key for place in slots.sort(run.list_members(collection, changes)))

@@ -7,7 +7,7 @@ tree and set. The engine composes all other permutations from these.
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from itertools import pairwise
+from itertools import chain, pairwise, repeat
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.run import Collection
@@ -16,7 +16,7 @@ from dscheck.checker.rules.instances import SYMMETRY_CHECK
 from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition, unordered_key
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.system import System
+    from dscheck.checker.rules.compiled_model import CompiledModel
 
 _Images = list[tuple[list[tuple[int, int]], list[int], list[int]]]
 """For each transposition: the images of new values, trees and sets."""
@@ -25,7 +25,9 @@ _Images = list[tuple[list[tuple[int, int]], list[int], list[int]]]
 class PermutationTables:
     """The tables for some classes of atoms that are presumed symmetric."""
 
-    def __init__(self, system: System, classes: Sequence[Sequence[Atom]], max_compared: int | None) -> None:
+    def __init__(
+        self, system: CompiledModel, classes: Sequence[Sequence[Atom]], max_compared: int | None
+    ) -> None:
         self._system = system
         self._transpositions = [
             Transposition(system.encoding, *neighbours) for atoms in classes for neighbours in pairwise(atoms)
@@ -42,11 +44,12 @@ class PermutationTables:
 
     def update(self) -> None:
         """Extend the engine's tables with all new items and their images, up to a fixed point."""
-        cells: list[tuple[int, int]] = []
+        cells: list[tuple[int, int]] = []  # the slot and number of each new value
         images: _Images = [([], [], []) for _ in self._transpositions]
         while self._add_new_items(cells, images):
             pass
-        if cells or images[0][1] or images[0][2]:
+        _, tree_images, set_images = images[0]  # all transpositions have the same new items
+        if cells or tree_images or set_images:
             self._check_filtered_sets(cells, images)
             try:
                 self._system.rules.extend_symmetry(cells, images)
@@ -58,7 +61,7 @@ class PermutationTables:
         system, slots = self._system, self._system.encoding.slots
         values = [
             (slot, number)
-            for slot, size in zip(slots.all(), [*self._sizes, *[0] * len(slots.all())], strict=False)
+            for slot, size in zip(slots.all(), chain(self._sizes, repeat(0)), strict=False)
             for number in range(size, len(slot.values))
         ]
         self._sizes = [len(slot.values) for slot in slots.all()]
@@ -74,12 +77,8 @@ class PermutationTables:
         ):
             for slot, number in values:
                 image_slot = slots[transposition.map_place(slot.place)]
-                value_images.append(
-                    (
-                        image_slot.number,
-                        image_slot.number_of(transposition.map_content(slot.place, slot.values[number])),
-                    )
-                )
+                image = transposition.map_content(slot.place, slot.values[number])
+                value_images.append((image_slot.number, image_slot.number_of(image)))
             set_images += [
                 slots.group(transposition.map_collection(collection)).number for collection, _ in groups
             ]
@@ -90,7 +89,8 @@ class PermutationTables:
         """Check that each transposition maps a filtered set onto its image, as the engine assumes."""
         slots = self._system.encoding.slots
         for slot_images, (value_images, _, _) in zip(self._slot_images, images, strict=True):
-            slot_images.update((cell[0], image[0]) for cell, image in zip(cells, value_images, strict=True))
+            for (slot, _), (image_slot, _) in zip(cells, value_images, strict=True):
+                slot_images[slot] = image_slot
         for collection in list(slots.selected):
             members = slots.group(collection).slots
             if new := members[self._checked_sizes.get(collection, 0) :]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
+    from dscheck.checker.rules.runs.slot_run import Effects
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 DISABLED = -1
@@ -14,8 +15,6 @@ DISABLED = -1
 FIRST_ERROR = -2
 """The leaf of a run that raised exception number 0; that of exception k is k lower."""
 
-Effects = tuple[list[tuple[int, int]], list[int]]
-"""The effects of a run: (slot, new value) pairs, and the operators to apply after them."""
 NO_EFFECTS: Effects = ([], [])
 
 

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Loop, Place, Run
-from dscheck.checker.rules.runs.footprint import Effects
-from dscheck.checker.rules.runs.tracked_run import Observe, TrackedRun, observe_state
+from dscheck.checker.rules.runs.slot_run import Effects
+from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
+from dscheck.checker.rules.slot import Observe
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:

@@ -27,8 +27,8 @@ from dscheck.common.errors import ControlFlow, ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.encoding import Encoding
-    from dscheck.checker.rules.runs.tracked_run import Observe, TrackedRun
-    from dscheck.checker.rules.slot import Observation
+    from dscheck.checker.rules.runs.tracked_run import TrackedRun
+    from dscheck.checker.rules.slot import Observation, Observe
 
 FIRST_TREE: Final = 2
 """A leaf from this value on continues with the tree numbered `leaf - FIRST_TREE`."""

@@ -19,6 +19,7 @@ from dscheck.checker.notation.values import key
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.encoding import Encoding
 from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition, map_to_abstract
+from dscheck.checker.rules.runs.tracked_run import encode_initial_states
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.common.cluster import ClusterError
 from dscheck.common.errors import DscheckError, HiddenState
@@ -260,7 +261,7 @@ class _InitialStates:
     def __init__(self, concrete: Model, system: System) -> None:
         self._concrete = concrete
         self._encoding = Encoding(system.model, Rules(), system.encoding.monitored)
-        views = map(self._encoding.view, self._encoding.initial)
+        views = map(self._encoding.view, encode_initial_states(self._encoding))
         self._states = [list(view.variables()) for view in views]
         self._keys = {frozenset((place, key(value)) for place, value in state) for state in self._states}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.audits.hidden_state import hidden_state_error
+from dscheck.checker.rules.compiled_model import hidden_state_error
 
 if TYPE_CHECKING:
     from dscheck._engine import Diagrams, StateSet

@@ -1,0 +1,206 @@
+"""The reads and writes of a tracked run. Networks and loop filters are built on them.
+
+A read becomes an observation of a slot or of a group of slots. A write becomes an effect.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
+
+from dscheck.checker.notation.run import Collection, Place, Run
+from dscheck.checker.notation.sequences import Items
+from dscheck.checker.notation.values import order
+from dscheck.checker.rules.slot import NOT_VIEWED, Function, Observation, Observe
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.rules.slot_table import Slots
+
+
+Effects = tuple[list[tuple[int, int]], list[int]]
+"""The effects of a run: (slot, new value) pairs, and the operators to apply after them."""
+NamedUpdate = tuple[Hashable, Function]
+"""A blind update: its name, and the function from the value before to the value after."""
+
+
+class SlotRun(Run):
+    """Access to the variables and collections of one encoded state. Reads see the run's own writes.
+
+    An update such as `count += 1` is blind: it needs no observation of the old value. It stays pending until
+    the run reads that place; then it is applied to the observed value, and becomes a write.
+    """
+
+    def __init__(self, layout: Layout, slots: Slots, observe: Observe) -> None:
+        self.path: list[tuple[int, int]] = []
+        """The footprint so far: (observation, result) for a read, and (-options, pick) for a choice."""
+        self.new_list_views = 0
+        """The number of views of lists that it created. Each is evaluated on every value of its list."""
+        self._layout, self._slots, self._observe_state = layout, slots, observe
+        self._results: dict[int, int] = {}
+        self._written: dict[Place, Any] = {}
+        self._pending: dict[Place, list[NamedUpdate]] = {}
+
+    # -- variables
+
+    def read(self, place: Place) -> Any:
+        if place not in self._written:
+            slot = self._slots[place]
+            value = slot.values[self._observe(slot.observation)]
+            if place not in self._pending:
+                return value
+            self._written[place] = _fold(value, self._pending.pop(place))
+        return self._written[place]
+
+    def write(self, place: Place, value: Hashable) -> None:
+        self._pending.pop(place, None)
+        self._written[place] = value
+
+    def view(self, place: Place, name: Hashable, function: Function) -> Any:
+        """Observe only ``function(value)``, composed with the pending updates of `place`."""
+        if self._is_known(place):
+            return function(self.read(place))
+        if updates := self._pending.get(place):
+            name, function = (name, *(n for n, _ in updates)), _compose(updates, function)
+        slot = self._slots[place]
+        if type(slot.values[0]) is Items and not slot.has_view(name):
+            self.new_list_views += 1
+        view = slot.view(name, function)
+        result = view.outputs.values[self._observe(view.observation)]
+        return function(self._read_original(place)) if result is NOT_VIEWED else result
+
+    def operate(self, place: Place, name: Hashable, function: Function) -> None:
+        if self._is_known(place):
+            self.write(place, function(self.read(place)))
+        else:
+            self._pending.setdefault(place, []).append((name, function))
+
+    # -- collections
+
+    def contains(self, collection: Collection, element: Hashable) -> bool:
+        return bool(self.read(self._member(collection, element)))
+
+    def put(self, collection: Collection, element: Hashable, member: bool) -> None:
+        self.write(self._member(collection, element), member)
+
+    def size(self, collection: Collection) -> int:
+        """Return the size, by one observation plus one for each element that this run has changed."""
+        size = self._observe(self._slots.group(collection).size)
+        for place in self._touched_in(collection):
+            if self.read(place):
+                size += 1
+            if self._read_original(place):
+                size -= 1
+        return size
+
+    def members(self, collection: Collection) -> Iterator[Any]:
+        if collection.universe is None:
+            yield from [place.key for place in self._slots.sort(self.member_places(collection))]
+        else:
+            yield from (element for element in collection.universe if self.contains(collection, element))
+
+    def member_places(self, collection: Collection) -> list[Place]:
+        """Return the places of the current members, observing them one at a time."""
+        places = self._observe_members(collection)
+        return _apply_changes(places, self.list_changes(collection))
+
+    def list_changes(self, collection: Collection) -> dict[Place, bool]:
+        """Return the places of a collection that this run has changed, and whether each is a member."""
+        return {place: self.view(place, "present", bool) for place in self._touched_in(collection)}
+
+    def list_members(self, collection: Collection, changes: dict[Place, bool]) -> list[Place]:
+        """Return the places of the members in the state, after the result of `list_changes` is applied."""
+        return _apply_changes(self._observe_members(collection), changes)
+
+    # -- effects
+
+    def effects(self) -> Effects:
+        """Return the writes and blind updates, in slot order.
+
+        New places get their slots in canonical order. So the numbering is the same in every process, even if
+        the model iterates over a built-in set.
+        """
+        if not (touched := self.touched()):
+            return [], []
+        new = [place for place in touched if not self._slots.has(place)]
+        for place in sorted(new, key=_canonical_order):
+            self._slots.allocate(place)
+        slots = sorted(map(self._slots.__getitem__, touched), key=attrgetter("number"))
+        writes = []
+        for slot in slots:
+            if slot.place in self._written:
+                number = slot.number_of(self._written[slot.place])
+                if self._results.get(slot.observation.number) != number:  # otherwise it holds that already
+                    writes.append((slot.number, number))
+        updates = [(slot.place, *update) for slot in slots for update in self._pending.get(slot.place, ())]
+        return writes, [self._slots.operator(*update) for update in updates]
+
+    def touched(self) -> list[Place]:
+        """Return every place that the run has written or updated."""
+        return [*self._written, *self._pending]
+
+    def preload(self, results: Iterable[tuple[int, int]]) -> None:
+        """Supply observation results in advance; they do not become part of the footprint."""
+        self._results.update(results)
+
+    # -- implementation
+
+    def _read_original(self, place: Place) -> Any:
+        """Return the value of `place` in the state, ignoring this run's changes."""
+        slot = self._slots[place]
+        return slot.values[self._observe(slot.observation)]
+
+    def _observe(self, observation: Observation) -> int:
+        """Return the result of an observation, and add it to the footprint the first time."""
+        number = observation.number
+        if (result := self._results.get(number)) is None:
+            result = self._results[number] = self._observe_state(observation)
+            self.path.append((number, result))
+        return result
+
+    def _observe_members(self, collection: Collection) -> list[Place]:
+        group, places, after = self._slots.group(collection), list[Place](), 0
+        while after := self._observe(group.next(after)):
+            places.append(group.places[after - 1])
+        return places
+
+    def _is_known(self, place: Place) -> bool:
+        """Return whether the value at `place` follows from this run's observations and writes."""
+        return place in self._written or self._is_observed(place)
+
+    def _is_observed(self, place: Place) -> bool:
+        return self._slots.has(place) and self._slots[place].observation.number in self._results
+
+    def _touched_in(self, collection: Collection) -> list[Place]:
+        if not self._written and not self._pending:
+            return []
+        return self._slots.sort(place for place in self.touched() if collection in self._slots.within(place))
+
+    def _member(self, collection: Collection, element: Hashable) -> Place:
+        place = self._layout.member_place(collection, element)
+        self._slots.declare(place, False, collection)
+        return place
+
+
+def _apply_changes(places: list[Place], changes: dict[Place, bool]) -> list[Place]:
+    if not changes:
+        return places
+    unchanged = [place for place in places if place not in changes]
+    return unchanged + [place for place, is_member in changes.items() if is_member]
+
+
+def _canonical_order(place: Place) -> tuple[Any, ...]:
+    return place.name, order(place.owner), order(place.within and place.within.key), order(place.key)
+
+
+def _fold(value: Any, updates: Sequence[NamedUpdate]) -> Any:
+    for _, function in updates:
+        value = function(value)
+    return value
+
+
+def _compose(updates: Sequence[NamedUpdate], function: Function) -> Function:
+    """Return the composition of the updates and `function`."""
+    updates = tuple(updates)
+    return lambda value: function(_fold(value, updates))
