@@ -5,6 +5,7 @@ from __future__ import annotations
 from time import monotonic, process_time
 from typing import Final
 
+# The nominal cost of each kind of work; see the `add_` methods of `Work`.
 _RUN_SECONDS: Final = 900e-6
 _STEP_SECONDS: Final = 40e-6
 _LOOP_SECONDS: Final = 600e-6

@@ -1,5 +1,7 @@
 """What a call reads, changes and locks when it runs alone, and which preemptions can therefore matter.
 
+A *point* is a place at which the call can be preempted, and a *part* is a named piece of the shared state.
+
 A preemption is skipped if the run would equal a sequential one, as in Lipton's reduction ("Reduction: a
 method of proving properties of parallel programs"). The others are ranked by how likely they are to fail.
 """
@@ -28,7 +30,7 @@ _REFLECTIVE_NAMES: Final = frozenset(
 )
 """With these, code can reach an attribute without naming it."""
 _MAX_POINTS: Final = 100
-"""A call with more is analysed only up to there."""
+"""Only this many points of a call are analysed."""
 _POINTS_PER_SERIES: Final = 4
 
 
@@ -40,6 +42,7 @@ class Rank(IntEnum):
     SIMILAR = 1
     """The same, but nearby points stand for this one."""
     UNLOCKED = 2
+    """The other call can run, but no conflict is known."""
     LOCKED = 3
     """The other call needs a lock that is held."""
     INDEPENDENT = 4
@@ -85,7 +88,7 @@ class Footprint(NamedTuple):
     is_alone: bool
     """Whether nothing but the call could run, so that `points` has all its preemptions."""
     is_exact: bool
-    """Whether, besides, all its state was visible."""
+    """Whether it was alone and fingerprints showed all its state. Only then may preemptions be skipped."""
 
 
 def overlaps(changed: Set[str], used: Set[str]) -> bool:

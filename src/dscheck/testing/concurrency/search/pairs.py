@@ -50,7 +50,8 @@ class PairChoices(GuidedChoices):
 
     @property
     def is_past_prefix(self) -> bool:
-        return any(call.client or call.index == self._calls - 1 for call in self._operations)
+        """Whether a call of the pair has begun. Records number the clients from 0."""
+        return any(call.client != 0 or call.index == self._calls - 1 for call in self._operations)
 
     def choose(self, options: int, actors: Sequence[str]) -> int:
         index = len(self.option_counts)
@@ -73,9 +74,10 @@ class PairChoices(GuidedChoices):
         return option
 
     def _delay(self, actors: Sequence[str]) -> int:
-        last = self._operations[-1] if self._operations else None
-        if any(call.client for call in self._operations) or (
-            last and last.completed is not None and self.is_past_prefix and "client 1" not in actors
-        ):
+        """Return the first option that keeps client 2 waiting, or the default, 0, if it need not wait."""
+        if any(call.client != 0 for call in self._operations):  # client 2 has begun
+            return 0
+        has_first_returned = self.is_past_prefix and self._operations[-1].completed is not None
+        if has_first_returned and "client 1" not in actors:
             return 0
         return next((option for option, actor in enumerate(actors) if actor not in (SECOND_CLIENT, EVENT)), 0)
