@@ -129,7 +129,7 @@ class Session:
         """Run a command without colours, and return its combined output and errors."""
         if command.line == "echo $?":
             return f"{self.exit_code}\n"
-        plain = {"NO_COLOR": "1", "COLUMNS": "120", "PYTHONIOENCODING": "utf-8"}
+        plain = {"NO_COLOR": "1", "COLUMNS": "", "PYTHONIOENCODING": "utf-8"}
         if re.fullmatch(r"dscheck [^|<>&;$`*]+", command.line):  # quicker than in a shell
             loaded = find_modules_in(self.folder)
             with chdir(self.folder), importing_from(self.folder):

@@ -7,14 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
-from html import escape
 from itertools import groupby
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
-from dscheck.common.text import Line, escape_unprintable
+from dscheck.common.report.text import format_facts
+from dscheck.common.report.tree import (
+    Fact,
+    Facts,
+)
+from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 ACCEPT: Final = "to accept such a run anyway, use --allow-vacuous (in Python, allow_vacuous=True)"
@@ -182,16 +186,20 @@ class Account:
         if self.doubts and not self.allow_vacuous:
             yield "", self.advice
 
+    def facts(self, *, without: str = "") -> list[Fact]:
+        """Return the rows and the doubts for a report, except the row with the title `without`."""
+        rows = [Fact(title, text, "note") for title, text in self.rows() if title != without]
+        return rows + [Fact(title, text, "warning") for title, text in self.doubt_rows()]
+
     def lines(self) -> Iterator[Line]:
         """Yield the rows and the doubts for a terminal."""
-        yield from (Line("note", f"  {title:<9} {text}") for title, text in self.rows())
-        yield from (Line("warning", f"  {title:<9} {text}") for title, text in self.doubt_rows())
+        return format_facts(self.facts())
 
     def to_html(self) -> str:
         """Return the rows and the doubts as an HTML table."""
-        rows = (*self.rows(), *self.doubt_rows())
-        cells = "".join(f"<tr><th>{title}<td>{escape(escape_unprintable(text))}</tr>" for title, text in rows)
-        return f'<table class="account">{cells}</table>'
+        from dscheck.common.report.html import render_block  # slow to import, and seldom needed
+
+        return render_block(Facts(self.facts()))
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/account-json.md describes it."""

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from html import escape
 from typing import TYPE_CHECKING, Self
 
-from dscheck.common.text import Line
+from dscheck.common.text import Line, join_lines
 from dscheck.common.verdict import Verdict
 
 
@@ -62,7 +62,7 @@ class Outcome(ABC):
         return f"<{self.sentence()}>"
 
     def __str__(self) -> str:
-        return "\n".join(line.text for line in self.lines())
+        return join_lines(self.lines())
 
     def _height(self) -> int:
         """Estimate the height of the HTML page in px."""

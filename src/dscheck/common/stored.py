@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.verdict import Verdict
+from dscheck.common.version import version
 
 Shape = Any
 """The expected structure of JSON data.
@@ -44,6 +46,15 @@ class Format:
         """The value of the field `schema` in new files."""
         return f"dscheck.{self.name}/{self.version}"
 
+    def header(self, verdict: Verdict | None = None, warnings: Iterable[str] | None = None) -> dict[str, Any]:
+        """Return the fields with which the JSON output of every command starts."""
+        header: dict[str, Any] = {"schema": self.schema, "dscheck": version()}
+        if verdict is not None:
+            header.update(verdict=verdict.value, exit_code=verdict.exit_code)
+        if warnings is not None:
+            header["warnings"] = list(warnings)
+        return header
+
     def check(self, schema: object, source: object) -> None:
         """Raise StoredFileError, naming `source`, unless `schema` is None or a readable version."""
         if schema is None:
@@ -67,7 +78,7 @@ class Format:
         """Raise StoredFileError unless the data is of a readable version and has the shape."""
         if isinstance(data, Mapping):  # the version comes first: a later one may have another shape
             self.check(data.get("schema"), source)
-        for problem in _mismatches(data, shape, ""):
+        if problem := next(_mismatches(data, shape, ""), None):
             raise StoredFileError(f"{source} is damaged: {fix} ({problem})")
 
     def read(self, file: Path, shape: Shape, fix: str) -> dict[str, Any]:

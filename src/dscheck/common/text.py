@@ -1,9 +1,26 @@
-"""Lines of terminal output, and the escaping of untrusted text in them."""
+"""Lines of terminal output, their wrapping, and the escaping of untrusted text in them."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable
 from textwrap import wrap
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+_FIRST_COLUMN: Final = re.compile(r" *\S+(?: \S+)*(?<![.:;?!])  +(?=\S)")
+"""Matches the first column of a table row and the gap after it, but not a gap between sentences."""
+_COMMAND_START: Final = (
+    r"(?:pip install|dscheck (?:conform|convert|explore|follow|graph|matrix|models|mutate|new|prove|record"
+    r"|replay|resume|stats|sweep|verify))\b"
+)
+_UNBREAKABLE: Final = re.compile(
+    rf" *(?:`{_COMMAND_START}[^`]*`\S*"  # a command in backticks
+    rf"|\(?{_COMMAND_START}.*?(?:[,;](?= )|$)"  # a command, up to the end of its clause
+    r"|'[^' ]*/[^']*'\S*"  # a quoted path
+    r"|--[a-z-]+ [A-Z0-9]\S*"  # an option with its value
+    r"|\S+)"
+)
+"""Matches a word, or words that must stay on one line to be copied, with the spaces in front."""
 
 
 def escape_unprintable(text: str) -> str:
@@ -48,8 +65,39 @@ class Line(_Line):
     The roles are heading, step, change, sent, gone, note, warning, good, bad and plain.
     """
 
-    __slots__ = ()
+    _hanging_indent: int | None = None
 
-    def __new__(cls, role: str, text: str) -> Line:
-        """Create a line, escaping line breaks and terminal control characters."""
-        return super().__new__(cls, role, escape_unprintable(text))
+    def __new__(cls, role: str, text: str, hanging_indent: int | None = None) -> Line:
+        """Create a line, escaping line breaks and terminal control characters.
+
+        `hanging_indent` is the column at which it continues if it is wrapped. The default is the start of
+        its second column, if it has one.
+        """
+        line = super().__new__(cls, role, escape_unprintable(text))
+        line._hanging_indent = hanging_indent
+        return line
+
+    def wrap(self, width: int) -> list[str]:
+        """Break the text between words. A path or command that exceeds `width` stays whole."""
+        if len(self.text) <= width:
+            return [self.text]
+        indent = " " * self._choose_indent(limit=width // 2)
+        parts = [""]
+        for word in _UNBREAKABLE.findall(self.text.rstrip()):
+            if len(parts[-1]) + len(word) > width and len(parts[-1]) > len(indent):
+                parts.append(indent + word.lstrip())
+            else:
+                parts[-1] += word
+        return parts
+
+    def _choose_indent(self, limit: int) -> int:
+        if self._hanging_indent is not None and self._hanging_indent <= limit:
+            return self._hanging_indent
+        if first_column := _FIRST_COLUMN.match(self.text[: limit + 1]):
+            return first_column.end()
+        own_indent = len(self.text) - len(self.text.lstrip())
+        return min(own_indent + 4, limit)
+
+
+def join_lines(lines: Iterable[Line]) -> str:
+    return "\n".join(line.text for line in lines)

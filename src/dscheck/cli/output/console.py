@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
@@ -13,7 +12,7 @@ from typing import Any, Final, TextIO
 import click
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.text import Line, wrap_words
+from dscheck.common.text import Line
 
 _STYLES: Final[dict[str, dict[str, Any]]] = {
     "good": {"fg": "green", "bold": True},
@@ -28,8 +27,6 @@ _STYLES: Final[dict[str, dict[str, Any]]] = {
 
 _MIN_WIDTH: Final = 20
 """Lines are never wrapped to fewer characters than this."""
-_FIRST_COLUMN: Final = re.compile(r" *\S+(?: \S+)*(?<![.:;?!])  +(?=\S)")
-"""Matches the first column of a table row and the gap after it, but not a gap between sentences."""
 
 
 def prepare_streams() -> None:
@@ -56,21 +53,18 @@ def show(lines: Iterable[Line], *, err: bool = False) -> None:
     """
     width = _get_width(sys.stderr if err else sys.stdout)
     for line in lines:
-        text = line.text
-        if width and len(text) > width:
-            text = "\n".join(wrap_words(text, width, _continuation_indent(text, width)))
+        text = "\n".join(line.wrap(width)) if width else line.text
         write_stream(f"{click.style(text, **_STYLES.get(line.role, {}))}\n", err=err)
 
 
-def _continuation_indent(text: str, width: int) -> str:
-    """Return the indentation of a wrapped line's continuation: up to its second column, if it has one."""
-    column = _FIRST_COLUMN.match(text[: width // 2 + 1])
-    return " " * (column.end() if column else len(text) - len(text.lstrip()) + 4)
-
-
 def _get_width(stream: TextIO) -> int:
-    """Return the terminal's width in characters, or 0 if the stream is not a terminal."""
-    return max(get_terminal_size().columns, _MIN_WIDTH) if stream.isatty() else 0
+    """Return the width to wrap to: that of the variable COLUMNS, or else of the terminal.
+
+    Return 0 if there is neither, so that in a pipe or a file each fact stays on one line for `grep`.
+    """
+    if stream.isatty() or os.environ.get("COLUMNS"):
+        return max(get_terminal_size().columns, _MIN_WIDTH)
+    return 0
 
 
 def write_stream(text: str | bytes, *, err: bool = False) -> None:

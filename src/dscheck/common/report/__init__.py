@@ -1,0 +1,1 @@
+"""Reports. A command builds one `tree.Report`, which the back ends `text`, `html` and `junit` render."""

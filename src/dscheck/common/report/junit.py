@@ -1,0 +1,36 @@
+"""The JUnit XML back end: a suite of test cases, as continuous integration services read it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+from xml.etree.ElementTree import Element, SubElement, indent, tostring
+
+from dscheck.common.report.text import format_facts, render_lines
+from dscheck.common.report.tree import Check, Report
+from dscheck.common.text import escape_unprintable, join_lines
+
+_COUNTERS: Final = {"failure": "failures", "error": "errors", "skipped": "skipped"}
+
+
+def render_suite(report: Report, checks: Iterable[Check], subject: str, seconds: float) -> str:
+    """Return the XML for the checks of a model or history. Each failure and error quotes the report."""
+    subject = escape_unprintable(subject)
+    report_text = join_lines(render_lines(report))
+    suite = Element("testsuite", name=f"dscheck {subject}", time=f"{seconds:.3f}")
+    for check in checks:
+        case = SubElement(suite, "testcase", classname=subject, name=escape_unprintable(check.name))
+        if check.line:
+            case.set("file", escape_unprintable(check.file))
+            case.set("line", str(check.line))
+        if check.problem:
+            kind, message = check.problem
+            problem = SubElement(case, kind, message=escape_unprintable(message))
+            problem.text = None if kind == "skipped" else report_text
+        if check.facts:
+            SubElement(case, "system-out").text = join_lines(format_facts(check.facts, margin=""))
+    for kind, counter in _COUNTERS.items():
+        suite.set(counter, str(len(suite.findall(f"testcase/{kind}"))))
+    suite.set("tests", str(len(suite)))
+    indent(suite)
+    return '<?xml version="1.0" encoding="utf-8"?>\n' + tostring(suite, encoding="unicode") + "\n"

@@ -1,0 +1,93 @@
+"""The content of a report, independent of its output format.
+
+All strings are plain text, which the back ends escape. Only `Figure.draw` returns markup. A `role` selects a
+colour, as in `Line`. A block without content is left out, so callers need not test for that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import NamedTuple, TypeAlias
+
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+
+
+class Paragraph(NamedTuple):
+    text: str
+    role: str = "plain"
+
+
+class Fact(NamedTuple):
+    """A text with a short label, such as "covered". A warning is a fact with the role "warning"."""
+
+    label: str
+    text: str
+    role: str = "plain"
+
+    @classmethod
+    def warning(cls, text: str) -> Fact:
+        return cls("warning", text, "warning")
+
+
+class Facts(NamedTuple):
+    """Facts whose texts are aligned."""
+
+    rows: Sequence[Fact]
+
+
+class Row(NamedTuple):
+    cells: Sequence[str]
+    role: str = "plain"
+
+
+class Table(NamedTuple):
+    """Rows with equally many cells. On a narrow terminal, only the last column wraps well."""
+
+    header: Sequence[str]
+    """Empty for a table without a header."""
+    rows: Sequence[Row]
+    right_aligned: Collection[int] = ()
+    """The indices of the columns that hold numbers."""
+
+
+class Preformatted(NamedTuple):
+    """Lines whose layout is kept, such as a trace."""
+
+    lines: Sequence[Line]
+
+
+class Figure(NamedTuple):
+    """A part that only a page can show, such as a diagram."""
+
+    draw: Callable[[], str]
+    """Returns HTML, in which it has escaped all text. It is called only for a page."""
+    fallback: Sequence[Block] = ()
+    """What the text report shows instead."""
+
+
+class Section(NamedTuple):
+    title: str
+    blocks: Sequence[Block]
+
+
+Block: TypeAlias = Paragraph | Facts | Table | Preformatted | Figure | Section
+
+
+class Check(NamedTuple):
+    """The result for one property or level: a test case in JUnit XML."""
+
+    name: str
+    problem: tuple[str, str] | None = None
+    """Unless it passed: "failure", "error" or "skipped", and a message."""
+    facts: Sequence[Fact] = ()
+    file: str = ""
+    line: int = 0
+
+
+class Report(NamedTuple):
+    headline: str
+    verdict: Verdict | None
+    """None if the command checks nothing."""
+    blocks: Sequence[Block]
+    subtitle: str = ""
