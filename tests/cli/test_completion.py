@@ -84,9 +84,9 @@ def test_files_are_completed_and_none_is_run(tmp_path: Path, monkeypatch: pytest
     assert complete("explore protocols/") == ["protocols/other.py"]
     assert complete("explore ./mine.py --d") == [
         "--due-dates",
+        "--depth",
         "--deadlock",
         "--direct",
-        "--depth",
         "--disk",
         "--dot",
     ]

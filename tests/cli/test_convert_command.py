@@ -72,7 +72,7 @@ def test_formats_are_listed() -> None:
         (["out", "--to", "odd"], 2, "there is no format 'odd'"),
         (["out", "--to", "parquet"], 2, "does not write the format parquet; it writes"),
         (["out", "--to", "dbcop"], 4, "dbcop cannot represent anything but transactions"),
-        (["out.csv", "--from", "odd"], 2, "Invalid value for '--from': 'odd' is not one of"),
+        (["out.csv", "--from", "odd"], 2, "Invalid value for '--format' / '--from': 'odd' is not one of"),
         (
             ["out.csv", "--truncated"],
             2,

@@ -94,7 +94,8 @@ def test_a_function_has_the_options_and_defaults_of_its_request(function: Any, r
     [
         ("explore mutate sweep", ("--workers", "--jobs"), "3"),
         ("explore mutate graph", ("--states", "--limit"), "3"),
-        ("verify stats convert follow", ("--format", "--from"), "csv"),
+        ("verify stats convert", ("--format", "--from"), "csv"),
+        ("follow", ("--format", "--from"), "shiviz"),
     ],
 )
 def test_synonyms_set_the_same_option(commands: str, flags: tuple[str, str], value: str) -> None:

@@ -13,7 +13,11 @@ import pytest
 
 import ladder_models
 from command import dscheck, popen
+from dscheck.cli.loading import load
+from dscheck.common.cluster import Cluster
+from dscheck.common.jobs import Sources
 from dscheck.recording.processes import wait_until
+from dscheck.sweep.runner import ClusterRunner, Job
 
 FILE = Path(ladder_models.__file__)
 
@@ -120,3 +124,14 @@ class Ended(dscheck.Model):
 """)
     assert "then it was interrupted" in dscheck("sweep", model, "--into", cache).stdout
     assert not list(cache.iterdir())
+
+
+@pytest.mark.slow
+def test_cluster_gets_the_sources_and_reports_the_local_paths(tmp_path: Path) -> None:
+    """`Cluster` simulates the other machine in this process."""
+    file = tmp_path.resolve() / "shipped.py"
+    file.write_bytes(FILE.read_bytes())
+    job = Job([f"{file}:Overshoots"], Sources.read(load(f"{file}:Overshoots")))
+    file.unlink()
+    result = ClusterRunner(Cluster(1)).run(job)
+    assert (result["verdict"], result["model"]["file"]) == ("violated", str(file))

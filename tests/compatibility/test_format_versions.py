@@ -14,7 +14,7 @@ from dscheck import DscheckError, explore, replay
 from dscheck.checker import stored as stored_formats
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.cli.loading import load, mutant_of
-from dscheck.sweep.runner import Here
+from dscheck.sweep.runner import LocalRunner
 from house import ROOT
 
 DAMAGE = {
@@ -47,7 +47,7 @@ def stored(request, result, tmp_path):
         return tmp_path / "result.json", ("replay", tmp_path / "result.json")
     if request.param == "sweep":
         command = ("sweep", "two_phase_commit", "--into", tmp_path)
-        with patch.object(Here, "run", return_value=as_searched(result)):
+        with patch.object(LocalRunner, "run", return_value=as_searched(result)):
             dscheck(*command)
         return next(tmp_path.glob("*.json")), command
     dscheck("explore", "two_phase_commit", "--states", 5, "--checkpoint", tmp_path)
@@ -124,7 +124,7 @@ def test_a_checkpoint_outlives_the_package_version(tmp_path):
 
 
 def test_a_sweep_folder_outlives_the_package_version(result, tmp_path):
-    with patch.object(Here, "run", return_value=as_searched(result)) as run:
+    with patch.object(LocalRunner, "run", return_value=as_searched(result)) as run:
         for version in ("0.0.1", "9.0.0"):
             with patch("importlib.metadata.version", return_value=version):
                 dscheck("sweep", "two_phase_commit", "--into", tmp_path)

@@ -98,13 +98,6 @@ def sibling_modules(cls: type) -> dict[ModuleType, Path]:
     }
 
 
-def read_sibling_sources(cls: type) -> dict[str, bytes]:
-    """Return the modules beside the file of a class, and those imported from subfolders, by relative path."""
-    home = Path(sys.modules[cls.__module__].__file__ or "").parent
-    files = sorted(filter(Path.is_file, {*home.glob("*.py"), *sibling_modules(cls).values()}))
-    return {path.relative_to(home).as_posix(): path.read_bytes() for path in files}
-
-
 def _describe(error: BaseException) -> str:
     match error:
         case DscheckError():

@@ -55,13 +55,13 @@ def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterR
     if _may_be_advisory(stored):
         return False
     if "inputs" in stored:
-        return dependencies.are_unchanged(stored["inputs"], job.file.parent)
+        return dependencies.are_unchanged(stored["inputs"], job.sources.file.parent)
     # Release 0.1.0 recorded no inputs, and some of its liveness verdicts were wrong.  The name of the file
     # covers `job.sources`; a short search shows whether the model reads anything else.
     if any(checked["kind"] in LIVENESS for checked in stored["covered"]["promises"]):
         return False
     probe = runner.run(replace(job, arguments=[*job.arguments, _PROBE]))
-    is_covered = set(probe["inputs"]["files"]) <= set(job.sources)
+    is_covered = set(probe["inputs"]["files"]) <= set(job.sources.contents)
     return is_covered and Verdict(probe["verdict"]) is not Verdict.INVALID
 
 

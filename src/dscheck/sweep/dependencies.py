@@ -45,7 +45,8 @@ class _Recorder:
         if event == "open":
             is_input = not arguments[2] & (os.O_WRONLY | os.O_TRUNC | os.O_EXCL)
         elif event.startswith("os."):  # the import system lists every folder of sys.path
-            is_input, name = "importlib" not in sys._getframe(1).f_code.co_filename, name or "."
+            is_input = "importlib" not in sys._getframe(1).f_code.co_filename
+            name = name or "."
         else:
             is_input = True
         if is_input and isinstance(name, str | bytes | os.PathLike):
@@ -57,7 +58,10 @@ class _Recorder:
 
     def find_spec(self, name: str, path: Sequence[str] | None, _target: object = None) -> None:
         """Record where a failed import looked for its module. This is the last finder of `sys.meta_path`."""
-        for folder in (sys.path if path is None else path) if _is_called_by_model() else ():
+        if not _is_called_by_model():
+            return
+        folders = sys.path if path is None else path
+        for folder in folders:
             for suffix in (".py", ""):
                 self("open", (os.path.join(folder, name.rpartition(".")[2] + suffix), "r", os.O_RDONLY))
 
@@ -85,12 +89,12 @@ class _Recorder:
 def _is_called_by_model() -> bool:
     """Return whether the nearest caller outside the standard library is user code."""
     frame: FrameType | None = sys._getframe(2)
-    while (
-        frame
-        and (package := str(frame.f_globals.get("__name__")).partition(".")[0]) in sys.stdlib_module_names
-    ):
+    while frame is not None:
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        if package not in sys.stdlib_module_names:
+            return package not in ("dscheck", "click", "__main__")
         frame = frame.f_back
-    return frame is not None and package not in ("dscheck", "click", "__main__")
+    return False
 
 
 def _is_tracked(path: Path) -> bool:

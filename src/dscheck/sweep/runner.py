@@ -16,10 +16,9 @@ from tempfile import TemporaryDirectory
 from threading import Lock
 from typing import Any, Final
 
-from dscheck.checker.notation.model import Model
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
-from dscheck.common.importing import read_sibling_sources
+from dscheck.common.jobs import Sources
 from dscheck.common.parent import exit_with_parent
 from dscheck.common.resources import default_memory, default_workers
 from dscheck.sweep import dependencies
@@ -52,33 +51,23 @@ class Job:
 
     arguments: list[str]
     """The arguments of `dscheck explore`. The first one names the model."""
-    file: Path
-    """The file that defines the model."""
-    sources: dict[str, bytes]
-    """The contents of the modules beside that file and of those imported from subfolders, by relative path.
-    """
-
-    @classmethod
-    def from_model(cls, model: type[Model], arguments: list[str]) -> Job:
-        return cls(arguments, Path(sys.modules[model.__module__].__file__ or ""), read_sibling_sources(model))
+    sources: Sources
 
     @property
     def digest(self) -> str:
         """A hash of the arguments and the source code."""
-        return sha256(repr((_FOLDER_VERSION, self.arguments, self.sources)).encode()).hexdigest()[:12]
+        return sha256(repr((_FOLDER_VERSION, self.arguments, self.sources.contents)).encode()).hexdigest()[
+            :12
+        ]
 
 
 class LocalRunner:
     """Runs searches on this machine, dividing its cores and memory among them."""
 
     def __init__(self, parallelism: int) -> None:
-        total_memory = default_memory()
-        memory = [] if total_memory is None else [f"--memory={total_memory // parallelism}"]
-        self._resource_flags = [
-            f"--workers={max(1, default_workers() // parallelism)}",
-            "--no-progress",
-            *memory,
-        ]
+        self._resource_flags = [f"--workers={max(1, default_workers() // parallelism)}", "--no-progress"]
+        if (memory := default_memory()) is not None:
+            self._resource_flags.append(f"--memory={memory // parallelism}")
         self._running: set[subprocess.Popen[str]] = set()
         self._is_closed, self._lock = False, Lock()
 
@@ -105,7 +94,7 @@ class LocalRunner:
                 last_line = stderr.strip().rpartition("\n")[2]
                 raise NoResultError(last_line or f"the search exited with status {process.returncode}")
             result_data = json.loads(result.read_bytes())
-            home = Path(result_data["model"]["file"] or job.file).parent
+            home = Path(result_data["model"]["file"] or job.sources.file).parent
             return {**result_data, "inputs": dependencies.describe_inputs(inputs, home)}
 
     def _start(self, command: list[str]) -> subprocess.Popen[str]:
@@ -132,10 +121,6 @@ class LocalRunner:
                 process.kill()
 
 
-Here = LocalRunner
-"""The former name."""
-
-
 class ClusterRunner:
     """Runs searches on a cluster, with one core each."""
 
@@ -155,14 +140,16 @@ class ClusterRunner:
 def _run_on_worker(job: Job) -> dict[str, Any]:
     """Run a job on a machine that has none of the user's files."""
     model, *flags = job.arguments
-    with TemporaryDirectory(prefix="dscheck-") as scratch, closing(LocalRunner(default_workers())) as runner:
-        home = Path(scratch).resolve()
+    with job.sources.unpack() as file, closing(LocalRunner(default_workers())) as runner:
         if ".py" in model:
-            model = f"{home / job.file.name}{model.rpartition('.py')[2]}"
-            for name, source in job.sources.items():
-                (home / name).parent.mkdir(parents=True, exist_ok=True)
-                (home / name).write_bytes(source)
+            class_suffix = model.rpartition(".py")[2]  # such as ":Mine"
+            model = f"{file}{class_suffix}"
         result = runner.run(replace(job, arguments=[model, *flags]))
-    remote_path, local_path = (json.dumps(str(folder))[1:-1] for folder in (home, job.file.parent))
-    # restore local paths, so that the trace can be replayed
-    return dict(json.loads(json.dumps(result).replace(remote_path, local_path)))
+    # A replay of the trace needs the paths of the user's machine.
+    text = json.dumps(result).replace(_escape_json(file.parent), _escape_json(job.sources.file.parent))
+    return dict(json.loads(text))
+
+
+def _escape_json(path: Path) -> str:
+    """Return a path as it appears within a JSON string."""
+    return json.dumps(str(path))[1:-1]

@@ -1,41 +1,20 @@
-"""Running the searches of a sweep in parallel, and the table of their results."""
+"""The searches of a sweep, and the table of their results."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from decimal import Decimal
-from functools import partial
 from itertools import compress
-from pathlib import Path
-from queue import SimpleQueue
-from typing import Annotated, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.common.account import Account, Exercise
-from dscheck.common.cluster import connected
 from dscheck.common.formatting import format_duration, join_with_and, plural
-from dscheck.common.option_names import qualify_flag
-from dscheck.common.options import (
-    ALLOW_VACUOUS,
-    CLUSTER,
-    DEPTH,
-    MEMORY,
-    STRICT,
-    TIME,
-    WORKERS,
-    Option,
-)
-from dscheck.common.resources import default_workers
 from dscheck.common.stored import SWEEP
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.common.version import version
-from dscheck.sweep.cache import load_or_run
-from dscheck.sweep.runner import ClusterRunner, Job, LocalRunner
 
 _ROLES: Final = {Verdict.HOLDS: "good", Verdict.UNDECIDED: "warning"}
 
@@ -76,7 +55,9 @@ class SweepCell:
 
 def _format_flag(name: str, value: Any) -> str:
     flag = name.replace("_", "-")
-    return f"--{'' if value else 'no-'}{flag}" if isinstance(value, bool) else f"--{flag}={value}"
+    if isinstance(value, bool):
+        return f"--{flag}" if value else f"--no-{flag}"
+    return f"--{flag}={value}"
 
 
 class SweepTable:
@@ -187,74 +168,11 @@ def _list_warnings(result: dict[str, Any]) -> list[str]:
     if result["verdict"] == Verdict.VIOLATED.value:
         return []
     account = _get_account(result)
-    return [*map(str, account.doubts), *(() if account.strict else result.get("warnings", ()))]
+    texts = [str(doubt) for doubt in account.doubts]
+    if not account.strict:  # otherwise the warnings are among the doubts
+        texts += result.get("warnings", [])
+    return texts
 
 
 def _get_account(result: dict[str, Any]) -> Account:
     return Account.from_json(result.get("account", {}))
-
-
-@dataclass(frozen=True, kw_only=True)
-class SweepRequest:
-    """The options of a sweep. The limits apply to each search."""
-
-    mutants: Annotated[bool, Option("Checks", "flag", "Also check every mutant of each model.")] = False
-    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
-    strict: Annotated[bool, STRICT] = False
-    depth: Annotated[int | None, DEPTH] = None
-    time: Annotated[float | None, TIME] = None
-    memory: Annotated[int | None, MEMORY] = None
-    workers: Annotated[int | None, WORKERS] = None
-    cluster: Annotated[str | None, CLUSTER] = None
-    into: Annotated[
-        Path | None,
-        Option(
-            "Output", "folder", "Cache results in DIR, and skip a search if its source files are unchanged."
-        ),
-    ] = None
-
-
-def run_searches(table: SweepTable, request: SweepRequest) -> Iterator[Line]:
-    """Run the table's searches and yield its heading and rows in order. Results are cached in `into`."""
-    limits = {"depth": request.depth, "time": request.time, "memory": request.memory}
-    into = request.into
-    flags = [f"--{name}={Decimal(str(value)):f}" for name, value in limits.items() if value is not None]
-    flags += [qualify_flag("--allow-vacuous")] if request.allow_vacuous else []
-    if into is not None:
-        into.mkdir(parents=True, exist_ok=True)
-    with connected(request.cluster) as machines:
-        jobs = min(request.workers or (machines.cores if machines else default_workers()), len(table.cells))
-        runner = ClusterRunner(machines) if machines else LocalRunner(jobs)
-        yield table.format_heading()
-        with ThreadPoolExecutor(jobs) as pool, closing(runner):
-            try:
-                for result, is_reused in _map_in_order(
-                    pool, partial(_run_cell, runner, flags, into, strict=request.strict), table.cells
-                ):
-                    yield table.add(result, is_reused=is_reused)
-            finally:
-                pool.shutdown(wait=False, cancel_futures=True)
-
-
-def _map_in_order(
-    pool: ThreadPoolExecutor, search: Callable[[SweepCell], Any], cells: Sequence[SweepCell]
-) -> Iterator[Any]:
-    """Map like `pool.map`, but safely under Ctrl-C."""
-    finished: list[SimpleQueue[Future[Any]]] = [SimpleQueue() for _ in cells]
-    for cell, queue in zip(cells, finished, strict=True):
-        pool.submit(search, cell).add_done_callback(queue.put)
-    return (queue.get().result() for queue in finished)
-
-
-def _run_cell(
-    runner: LocalRunner | ClusterRunner,
-    flags: Sequence[str],
-    into: Path | None,
-    cell: SweepCell,
-    *,
-    strict: bool,
-) -> tuple[dict[str, Any], bool]:
-    if strict and not cell.is_mutant:  # a mutant that holds must fail the sweep, with warnings or without
-        flags = [*flags, qualify_flag("--strict")]
-    job = Job.from_model(cell.model, [*cell.arguments, *flags])
-    return load_or_run(job, runner, into and into / f"{cell.name}-{job.digest}.json")

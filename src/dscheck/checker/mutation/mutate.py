@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
-from functools import partial
 from os import PathLike
 from time import monotonic
 from typing import Annotated, Any
 
-from dscheck.checker.mutation.cluster import check_on_cluster, require_importable
 from dscheck.checker.mutation.outcome import Mutant, Mutation
-from dscheck.checker.mutation.processes import Results, check_locally
+from dscheck.checker.mutation.parallel import Results, check_locally, check_on_cluster, require_importable
 from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
@@ -156,11 +154,12 @@ def mutate(
         )
         if not trial.original:
             return MutationReport(original=trial.original, seconds=monotonic() - start)
-        check: Callable[[Iterable[Task]], Results] = (
-            partial(check_locally, trial, jobs=workers or default_workers())
-            if machines is None
-            else partial(check_on_cluster, trial, cluster=machines)
-        )
+
+        def check(tasks: Iterable[Task]) -> Results:
+            if machines is not None:
+                return check_on_cluster(trial, tasks, machines)
+            return check_locally(trial, tasks, workers or default_workers())
+
         campaign = _Campaign(trial, check, select, progress, start)
         try:
             campaign.run()

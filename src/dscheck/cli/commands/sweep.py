@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
-from itertools import product
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 import click
 
 from dscheck.checker.notation.model import Model
 from dscheck.cli.loading import is_reference, load
-from dscheck.cli.options.common import (
-    request_options,
-)
+from dscheck.cli.options.common import request_options
 from dscheck.cli.options.completion import complete_models
 from dscheck.cli.options.models import PREFIX, model_options
 from dscheck.cli.options.name_conflicts import merge_options
@@ -22,7 +19,8 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import JSON, Output, Outputs
 from dscheck.common.options import from_arguments
 from dscheck.common.text import Line
-from dscheck.sweep.table import SweepCell, SweepRequest, SweepTable, run_searches
+from dscheck.sweep.searches import SweepRequest, build_cells, run_searches
+from dscheck.sweep.table import SweepTable
 
 _MODELS: Final = "dscheck.models"
 """The key in `Context.meta` of the model classes, by their names as typed."""
@@ -34,7 +32,9 @@ class SweepCommand(SectionedCommand):
     """A command with the parameters of all models that its arguments name; each takes several values."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        references = list(filter(is_reference, args)) or [arg for arg in args if arg[:1].isalpha()][:1]
+        references = list(filter(is_reference, args))
+        if not references:  # the first word may be a misspelt model, which `load` reports
+            references = [arg for arg in args if arg[:1].isalpha()][:1]
         ctx.meta[_MODELS] = {} if ctx.resilient_parsing else {name: load(name) for name in references}
         return super().parse_args(ctx, args)
 
@@ -63,16 +63,23 @@ def _make_list_parser(value_type: click.ParamType[Any]) -> Callable[[str], list[
     def convert(text: str) -> list[Any]:
         values: list[Any] = []
         for part in text.split(","):
-            span = re.fullmatch(r"(\d+)\.\.(\d+)", part.strip())
-            if span and int(span[2]) - int(span[1]) > _MAX_RANGE_LENGTH:
-                raise click.BadParameter(f"{part} has more than {_MAX_RANGE_LENGTH:,} values")
-            items = map(str, range(int(span[1]), int(span[2]) + 1)) if span else [part.strip()]
-            values += [value_type.convert(value, None, None) for value in items]
+            values += [value_type.convert(item, None, None) for item in _expand_range(part.strip())]
         if not values:
             raise click.BadParameter(f"{text!r} has no values; use a list or range such as 3,5 or 1..4")
         return list(dict.fromkeys(values))
 
     return convert
+
+
+def _expand_range(text: str) -> list[str]:
+    """Return the numbers of a range such as `1..4`. Any other text is a single value."""
+    match = re.fullmatch(r"(\d+)\.\.(\d+)", text)
+    if match is None:
+        return [text]
+    first, last = int(match[1]), int(match[2])
+    if last - first > _MAX_RANGE_LENGTH:
+        raise click.BadParameter(f"{text} has more than {_MAX_RANGE_LENGTH:,} values")
+    return [str(number) for number in range(first, last + 1)]
 
 
 @click.command(cls=SweepCommand, no_args_is_help=True)
@@ -96,7 +103,7 @@ def sweep(ctx: click.Context, /, names: tuple[str, ...], **options: Any) -> None
     params = {name.removeprefix(PREFIX): options.pop(name) for name in param_keys}
     value_lists = {name: _as_list(values) for name, values in params.items() if values is not None}
     table = SweepTable(
-        [cell for name in names for cell in _build_cells(name, classes[name], value_lists, request.mutants)]
+        [cell for name in names for cell in build_cells(name, classes[name], value_lists, request.mutants)]
     )
     use_stderr = _outputs.uses_stdout(output_files)
     try:
@@ -113,13 +120,3 @@ def sweep(ctx: click.Context, /, names: tuple[str, ...], **options: Any) -> None
 
 def _as_list(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
-
-
-def _build_cells(
-    reference: str, model: type[Model], value_lists: Mapping[str, list[Any]], with_mutants: bool
-) -> Iterator[SweepCell]:
-    """Yield a cell for each variant and each combination of values of the parameters that the model has."""
-    applicable = {name: values for name, values in value_lists.items() if name in model.parameters()}
-    variants = [model, *(model.mutants if with_mutants else ())]
-    for variant, values in product(variants, product(*applicable.values())):
-        yield SweepCell(reference, model, variant, dict(zip(applicable, values, strict=True)))

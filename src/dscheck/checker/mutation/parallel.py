@@ -1,25 +1,46 @@
-"""Checks of mutants on a cluster, whose machines have none of the user's files."""
+"""Parallel checks of mutants: in forked processes, or on a cluster."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Generator, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from importlib import import_module
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from dscheck._engine import resident_bytes
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.mutation.outcome import Mutant
-from dscheck.checker.mutation.processes import Results
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
 from dscheck.common.cluster import Cluster, ClusterError
-from dscheck.common.importing import read_sibling_sources
+from dscheck.common.jobs import ProcessPool, Sources, can_fork
+from dscheck.common.resources import default_memory
+
+Results = Generator[Mutant | None, None, None]
+"""One result for each task, in any order."""
 
 _SHARDS_PER_CORE: Final = 2
 """Each shard searches the original again, so there are few."""
+
+
+def check_locally(trial: Trial, tasks: Iterable[Task], jobs: int) -> Results:
+    """Run the tasks in up to `jobs` processes, which inherit the model and the original's state graph."""
+    if jobs == 1 or not can_fork():
+        return (trial.check(task, jobs) for task in tasks)
+    free = default_memory()
+    memory = None if free is None else free // jobs + (resident_bytes() or 0)
+
+    def check(task: Task) -> Mutant | None:
+        return trial.check(task, 1, memory)
+
+    def report_crash(task: Task, status: int | None) -> Mutant | None:
+        explanation = f"its process ended with status {status}"
+        return Mutant(mutation=trial.patches[task.key].mutation, status="undecided", explanation=explanation)
+
+    return ProcessPool(check, jobs, report_crash).run(tasks)
 
 
 @dataclass(frozen=True)
@@ -28,9 +49,8 @@ class _Shard:
 
     module: str
     name: str
-    file: str
-    sources: Mapping[str, bytes]
-    """The user's files, by relative path; empty for a catalogue model."""
+    sources: Sources | None
+    """None for a catalogue model, which every machine has."""
     params: Mapping[str, Any]
     options: Mapping[str, Any]
     tasks: list[Task]
@@ -48,9 +68,8 @@ def require_importable(model: Model) -> None:
 def check_on_cluster(trial: Trial, tasks: Iterable[Task], cluster: Cluster) -> Results:
     """Run the tasks in shards, with one core each."""
     cls, listed = type(trial.model), list(tasks)
-    sources = {} if cls.__module__.startswith("dscheck.") else read_sibling_sources(cls)
-    file = Path(sys.modules[cls.__module__].__file__ or "").name
-    whole = _Shard(cls.__module__, cls.__name__, file, sources, trial.model.params, trial.options, listed)
+    sources = None if cls.__module__.startswith("dscheck.") else Sources.read(cls)
+    whole = _Shard(cls.__module__, cls.__name__, sources, trial.model.params, trial.options, listed)
     count = min(len(listed), _SHARDS_PER_CORE * max(1, cluster.cores))
     shards = [replace(whole, tasks=listed[start::count]) for start in range(count)]
     for mutants in cluster.map(_check_shard, shards):
@@ -59,23 +78,25 @@ def check_on_cluster(trial: Trial, tasks: Iterable[Task], cluster: Cluster) -> R
 
 
 def _check_shard(shard: _Shard) -> list[Mutant | None]:
-    if not shard.sources:
+    if shard.sources is None:
         return _check_tasks(getattr(import_module(shard.module), shard.name), shard)
+    with shard.sources.unpack() as file, _temporary_imports(file.parent):
+        return _check_tasks(load_class(file, shard.name), shard)
+
+
+@contextmanager
+def _temporary_imports(folder: Path) -> Iterator[None]:
+    """Undo the imports from a folder afterwards: a later shard may bring other versions of its modules."""
     modules, path = dict(sys.modules), list(sys.path)
-    with TemporaryDirectory(prefix="dscheck-") as scratch:
-        home = Path(scratch).resolve()
-        for name, source in shard.sources.items():
-            (home / name).parent.mkdir(parents=True, exist_ok=True)
-            (home / name).write_bytes(source)
-        try:
-            return _check_tasks(load_class(home / shard.file, shard.name), shard)
-        finally:  # the process may get other versions of these files later
-            sys.path[:] = path
-            for name, module in list(sys.modules.items()):
-                places = [vars(module).get("__file__"), *vars(module).get("__path__", ())]
-                if any(str(place).startswith(str(home)) for place in places):
-                    del sys.modules[name]
-            sys.modules.update(modules)
+    try:
+        yield
+    finally:
+        sys.path[:] = path
+        for name, module in list(sys.modules.items()):
+            places = [vars(module).get("__file__"), *vars(module).get("__path__", ())]
+            if any(str(place).startswith(str(folder)) for place in places):
+                del sys.modules[name]
+        sys.modules.update(modules)
 
 
 def _check_tasks(cls: type[Model], shard: _Shard) -> list[Mutant | None]:

@@ -1,0 +1,200 @@
+"""The parallel jobs of `mutate` and `sweep`: their pool, and the user's files that a cluster needs for them.
+
+`Pool.run` schedules the jobs. Its workers are forked processes if a job computes in Python, and threads if a
+job only waits for another process or machine.
+"""
+
+from __future__ import annotations
+
+import multiprocessing
+import signal
+import sys
+import traceback
+import warnings
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Generator, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from multiprocessing.connection import Connection, wait
+from multiprocessing.process import BaseProcess
+from pathlib import Path
+from queue import SimpleQueue
+from tempfile import TemporaryDirectory
+from typing import Generic, TypeVar, cast
+
+from dscheck.common.importing import sibling_modules
+from dscheck.common.parent import exit_with_parent
+
+Job = TypeVar("Job")
+Result = TypeVar("Result")
+
+
+class Pool(ABC, Generic[Job, Result]):
+    """Applies a function to jobs, at most `size` at a time. A pool is used once."""
+
+    def __init__(self, function: Callable[[Job], Result], size: int) -> None:
+        self._function, self._size = function, size
+
+    def run(self, jobs: Iterable[Job]) -> Generator[Result, None, None]:
+        """Yield the results in the order in which the jobs finish. Closing the generator ends all workers.
+
+        A job is taken from `jobs` only when a worker is free, so it may depend on earlier results.
+        """
+        running = 0
+        try:
+            for job in jobs:
+                self._submit(job)
+                running += 1
+                if running == self._size:
+                    yield self._receive()
+                    running -= 1
+            for _ in range(running):
+                yield self._receive()
+        finally:
+            self._close()
+
+    @abstractmethod
+    def _submit(self, job: Job) -> None:
+        """Start a job on a free worker."""
+
+    @abstractmethod
+    def _receive(self) -> Result:
+        """Wait for any job to finish, and return its result or raise its error."""
+
+    @abstractmethod
+    def _close(self) -> None:
+        """End the workers, including those that are busy."""
+
+
+class ThreadPool(Pool[Job, Result]):
+    """A pool of threads. A thread cannot be killed, so `cancel` must make the running jobs return."""
+
+    def __init__(self, function: Callable[[Job], Result], size: int, cancel: Callable[[], None]) -> None:
+        super().__init__(function, size)
+        self._cancel = cancel
+        self._executor = ThreadPoolExecutor(size)
+        # Waiting for a SimpleQueue is safe under Ctrl-C, unlike waiting for a Future.
+        self._finished: SimpleQueue[Future[Result]] = SimpleQueue()
+
+    def _submit(self, job: Job) -> None:
+        self._executor.submit(self._function, job).add_done_callback(self._finished.put)
+
+    def _receive(self) -> Result:
+        return self._finished.get().result()
+
+    def _close(self) -> None:
+        self._executor.shutdown(wait=False, cancel_futures=True)
+        self._cancel()
+        self._executor.shutdown()
+
+
+def can_fork() -> bool:
+    """Return whether this process can use a `ProcessPool`."""
+    return "fork" in multiprocessing.get_all_start_methods() and not multiprocessing.current_process().daemon
+
+
+class ProcessPool(Pool[Job, Result]):
+    """A pool of forked processes. They inherit the function and its data; jobs and results are pickled.
+
+    If a process dies, `on_crash(job, exit_status)` is the result of its job, and the other jobs go on.
+    """
+
+    def __init__(
+        self, function: Callable[[Job], Result], size: int, on_crash: Callable[[Job, int | None], Result]
+    ) -> None:
+        super().__init__(function, size)
+        self._on_crash = on_crash
+        self._processes: dict[Connection, BaseProcess] = {}
+        self._running: dict[Connection, Job] = {}
+
+    def _submit(self, job: Job) -> None:
+        idle = [connection for connection in self._processes if connection not in self._running]
+        connection = idle[0] if idle else self._fork()
+        self._running[connection] = job
+        with suppress(OSError):  # the process has died, which `_receive` reports
+            connection.send(job)
+
+    def _receive(self) -> Result:
+        connection = cast(Connection, wait(list(self._running))[0])
+        job = self._running.pop(connection)
+        try:
+            reply: Result | Exception = connection.recv()
+        except (EOFError, OSError):
+            return self._on_crash(job, self._kill(connection))
+        if isinstance(reply, Exception):
+            raise reply
+        return reply
+
+    def _close(self) -> None:
+        for connection in list(self._processes):
+            self._kill(connection)
+
+    def _fork(self) -> Connection:
+        context = multiprocessing.get_context("fork")
+        parent_end, child_end = context.Pipe()
+        inherited = [parent_end, *self._processes]
+        process = context.Process(target=self._serve, args=(child_end, inherited), daemon=True)
+        # The child inherits this mask, so Ctrl-C reaches only the parent.
+        previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        try:
+            # Python warns of a fork with threads, but the child needs no lock that one of them could hold.
+            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+                process.start()
+            self._processes[parent_end] = process
+        finally:
+            child_end.close()
+            signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
+        return parent_end
+
+    def _serve(self, connection: Connection, inherited: list[Connection]) -> None:
+        """In the child, run jobs until the parent closes the pipe or dies."""
+        parent = multiprocessing.parent_process()
+        assert parent is not None
+        # Later children inherit the sentinel's write end, so the children exit from last to first.
+        exit_with_parent(parent.sentinel)
+        for other in inherited:
+            other.close()
+        with suppress(EOFError, OSError, KeyboardInterrupt):
+            while True:
+                job = connection.recv()
+                try:
+                    reply: object = self._function(job)
+                except Exception:
+                    reply = RuntimeError(f"the job {job} failed:\n{traceback.format_exc()}")
+                connection.send(reply)
+
+    def _kill(self, connection: Connection) -> int | None:
+        """End the process at the other end of a connection, and return its exit status."""
+        process = self._processes.pop(connection)
+        connection.close()
+        process.kill()
+        process.join()
+        return process.exitcode
+
+
+@dataclass(frozen=True)
+class Sources:
+    """The source code of a user's class, for a machine that has none of the user's files."""
+
+    file: Path
+    """The file that defines the class, on the user's machine."""
+    contents: dict[str, bytes]
+    """The modules in that file's folder, and those imported from its subfolders, by relative path."""
+
+    @classmethod
+    def read(cls, user_class: type) -> Sources:
+        file = Path(sys.modules[user_class.__module__].__file__ or "")
+        candidates = {*file.parent.glob("*.py"), *sibling_modules(user_class).values()}
+        paths = sorted(path for path in candidates if path.is_file())
+        return cls(file, {path.relative_to(file.parent).as_posix(): path.read_bytes() for path in paths})
+
+    @contextmanager
+    def unpack(self) -> Iterator[Path]:
+        """Write the modules to a temporary folder, and yield the copy of `file`."""
+        with TemporaryDirectory(prefix="dscheck-") as scratch:
+            folder = Path(scratch).resolve()
+            for name, content in self.contents.items():
+                (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                (folder / name).write_bytes(content)
+            yield folder / self.file.name
