@@ -104,3 +104,11 @@ def test_help_says_where_to_start_and_groups_commands_by_task() -> None:
     assert sorted(parts, key=output.index) == parts
     assert "Each parameter of MODEL is an option" in dscheck("explore", "--help").output
     assert "Output:" not in dscheck("new", "--help").output
+
+
+def test_docstrings_are_wrapped_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    output = dscheck("models", "raft").output
+    assert max(map(len, output.splitlines())) <= 80
+    [paragraph] = [text for text in output.split("\n\n") if "After Ongaro" in text]
+    assert all(len(line) > 55 and line[2] != " " for line in paragraph.splitlines()[:-1])

@@ -72,7 +72,9 @@ def test_stored_results_are_reused(tmp_path: Path) -> None:
     assert len(files) == 2
     assert (first.stdout.count("(reused)"), dscheck(*args).stdout.count("(reused)")) == (0, 2)
     assert {file: file.stat().st_mtime_ns for file in cache.iterdir()} == files
-    searches = json.loads((tmp_path / "table.json").read_text("utf-8"))["searches"]
+    table = json.loads((tmp_path / "table.json").read_text("utf-8"))
+    assert (table["verdict"], table["exit_code"], table["warnings"]) == ("holds", 0, [])
+    searches = table["searches"]
     assert [search["arguments"][1] for search in searches] == ["--climbers=1", "--climbers=2"]
     model.write_text(f"{model.read_text('utf-8')}\n# changed\n", "utf-8")
     dscheck(*args)

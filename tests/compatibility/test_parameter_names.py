@@ -51,6 +51,7 @@ LATER = sorted(flag[2:] for flag in flags("explore") - reserved(main.get_command
 @pytest.fixture(autouse=True)
 def _in_a_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("sys.dont_write_bytecode", True)  # mine.py changes within a second, at equal size
 
 
 def model_with(flag: str, default: object = 1) -> str:

@@ -29,11 +29,8 @@ def warn_if_too_large(
     """Print commands that finish, if the parameters are the defaults and no option ends the search."""
     feasible = FEASIBLE.get(f"{model.__module__}.{model.__qualname__}")
     has_limit = options["engine"] != "explicit" or any(options.get(name) is not None for name in _LIMITS)
-    if (
-        not feasible
-        or has_limit
-        or any(params[name] != one.default for name, one in model.parameters().items())
-    ):
+    is_default_size = all(params[name] == param.default for name, param in model.parameters().items())
+    if not feasible or has_limit or not is_default_size:
         return
     text = f"{model.__name__} has too many states at its default size: the search will not finish. These do:"
     commands = (Line("note", f"  dscheck {command} {arguments}") for arguments in feasible[command])

@@ -6,17 +6,15 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import compress
-from typing import Any, Final
+from typing import Any
 
 from dscheck.checker.notation.model import Model
 from dscheck.common.account import Account, Exercise
 from dscheck.common.formatting import format_duration, join_with_and, plural
+from dscheck.common.report.text import VERDICT_ROLES
 from dscheck.common.stored import SWEEP
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.common.version import version
-
-_ROLES: Final = {Verdict.HOLDS: "good", Verdict.UNDECIDED: "warning"}
 
 
 @dataclass(frozen=True)
@@ -73,14 +71,14 @@ class SweepTable:
         self._widths = {
             name: 2 + max(map(len, (name, *texts))) for name, texts in values.items() if len(texts) > 1
         }
-        """The column width of each parameter that has several values."""
+        """The column width of each parameter that has several values. Rows are printed one by one."""
 
     def format_heading(self) -> Line:
         return self._format_row("heading", {name: name for name in self._widths}, "verdict")
 
     def _format_row(self, role: str, values: dict[str, Any], verdict_text: str) -> Line:
-        columns = (f"{values.get(name, '')!s:<{width}}" for name, width in self._widths.items())
-        return Line(role, "".join(columns) + verdict_text)
+        columns = "".join(f"{values.get(name, '')!s:<{width}}" for name, width in self._widths.items())
+        return Line(role, columns + verdict_text, hanging_indent=len(columns) or None)
 
     def add(self, result: dict[str, Any], *, is_reused: bool) -> Line:
         """Store the result of the next cell, and return its row."""
@@ -88,7 +86,7 @@ class SweepTable:
         self.results.append(result)
         self._reused.append(is_reused)
         verdict = Verdict(result["verdict"])
-        role = _ROLES.get(verdict, "bad")
+        role = VERDICT_ROLES[verdict]
         if cell.is_mutant:
             role = "good" if verdict is Verdict.VIOLATED else "plain"
         remark = "reused" if is_reused else format_duration(result.get("cost", {}).get("seconds", 0.0))
@@ -131,22 +129,27 @@ class SweepTable:
         ]
 
     @property
-    def exit_code(self) -> int:
-        """The exit code of the worst verdict; a mutant that holds everywhere counts as a violation."""
+    def verdict(self) -> Verdict:
+        """The worst verdict; a mutant that holds everywhere counts as a violation."""
         verdicts = {verdict for cell in self.cells for verdict in self._collect_verdicts(cell.model)}
         if Verdict.INVALID in verdicts:
-            return Verdict.INVALID.exit_code
+            return Verdict.INVALID
         if Verdict.VIOLATED in verdicts or self._list_uncaught(is_decided=True):
-            return Verdict.VIOLATED.exit_code
+            return Verdict.VIOLATED
         complete = verdicts == {Verdict.HOLDS} and not self._list_uncaught(is_decided=False)
-        return self.account.verdict(complete=complete).exit_code
+        return self.account.verdict(complete=complete)
 
-    def format_footer(self) -> Iterator[Line]:
+    @property
+    def warnings(self) -> list[str]:
+        """The distinct warnings of all searches, each with the name of its model."""
         done = zip(self.cells, self.results, strict=True)
-        notes = (
+        texts = (
             f"{cell.variant.__name__}: {text}" for cell, result in done for text in _list_warnings(result)
         )
-        yield from (Line("warning", f"warning: {text}") for text in dict.fromkeys(notes))
+        return list(dict.fromkeys(texts))
+
+    def format_footer(self) -> Iterator[Line]:
+        yield from (Line("warning", f"warning: {text}") for text in self.warnings)
         yield from (Line("note", f"assumed: {text}") for text in self.account.assumptions)
         if missed := self._list_uncaught(is_decided=True):
             yield Line("bad", f"mutants not caught: {join_with_and(missed)}")
@@ -160,7 +163,7 @@ class SweepTable:
             {"arguments": cell.arguments, "result": result, "reused": reused} for cell, result, reused in done
         ]
         account = self.account.to_json()
-        return {"schema": SWEEP.schema, "dscheck": version(), "searches": searches, "account": account}
+        return {**SWEEP.header(self.verdict, self.warnings), "searches": searches, "account": account}
 
 
 def _list_warnings(result: dict[str, Any]) -> list[str]:

@@ -39,21 +39,21 @@ from dscheck.testing.model_based.walker import FAULTS, Guard, ModelWalker
 
 _PROGRAM: Final = "dscheck.program"
 """The key in `Context.meta` of the words after `--`."""
-_runs = partial(option, "Runs")
-_adapter = partial(option, "Adapter")
+_run_option = partial(option, "Runs")
+_adapter_option = partial(option, "Adapter")
 _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page, with a sequence diagram of a failure.", HTML),
 )
 _RUN_OPTIONS = (
-    _runs(
+    _run_option(
         "--cover",
         type=click.Choice(COVER_KINDS),
         default="transitions",
         show_default=True,
         help="Take every action, every path through each method, or every transition.",
     ),
-    _runs(
+    _run_option(
         "--budget",
         type=integer_parser(minimum=1),
         metavar="N",
@@ -61,8 +61,8 @@ _RUN_OPTIONS = (
         show_default=True,
         help="Steps of all covering runs together. Beyond it, the covered share is reported.",
     ),
-    _runs("--depth", type=integer_parser(minimum=1), metavar="N", help="Maximum length of a run."),
-    _runs(
+    _run_option("--depth", type=integer_parser(minimum=1), metavar="N", help="Maximum length of a run."),
+    _run_option(
         "--walks",
         type=integer_parser(minimum=0),
         metavar="N",
@@ -70,8 +70,8 @@ _RUN_OPTIONS = (
         show_default=True,
         help="Random runs of PROGRAM after the cover.",
     ),
-    _runs("--seed", type=integer_parser(), metavar="N", default=0, help="Seed of the random runs."),
-    _runs(
+    _run_option("--seed", type=integer_parser(), metavar="N", default=0, help="Seed of the random runs."),
+    _run_option(
         "--fault",
         "faults",
         type=click.Choice(FAULTS),
@@ -98,11 +98,13 @@ class ConformCommand(ModelCommand):
 @model_arguments("Runs")
 @stack(*_RUN_OPTIONS)
 @strictness_options("Runs")
-@_adapter(
+@_adapter_option(
     "--allows", is_flag=True, help="After each step, ask PROGRAM which actions and messages it would accept."
 )
-@_adapter("--allows-choices", is_flag=True, help="Also ask it about the choices that the model refuses.")
-@_adapter(
+@_adapter_option(
+    "--allows-choices", is_flag=True, help="Also ask it about the choices that the model refuses."
+)
+@_adapter_option(
     "--timeout",
     type=parse_seconds,
     metavar="T",
@@ -135,8 +137,10 @@ def conform(ctx: click.Context, /, itf: Path | None, faults: tuple[str, ...], **
     program = ctx.meta[_PROGRAM]
     if ctx.args:
         raise click.UsageError(f"unexpected argument {ctx.args[0]!r}; write -- before the program")
-    if bool(program) == (itf is not None):
-        raise click.UsageError("give either -- PROGRAM or --itf DIR" + (", not both" if program else ""))
+    if not program and itf is None:
+        raise click.UsageError("give either -- PROGRAM or --itf DIR")
+    if program and itf is not None:
+        raise click.UsageError("give either -- PROGRAM or --itf DIR, not both")
     if itf is not None and not options[FORCE]:
         _check_folder(itf)
     model, params = get_model(ctx), pop_model_params(options)

@@ -16,6 +16,8 @@ from dscheck.cli.output.console import show, write_stream
 from dscheck.cli.output.files import check_output_path, check_replaceable, is_stdout
 from dscheck.common.files import back_up
 from dscheck.common.formatting import plural
+from dscheck.common.report.text import format_table
+from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import Line
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
@@ -24,10 +26,11 @@ from dscheck.histories.writing import choose_output_format, write
 
 def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
     if is_requested:
-        width = max(len(format.name) for format in formats())
+        rows = []
         for format in formats():
             support = "read and written" if format.writes else "read"
-            show([Line("plain", f"{format.name:<{width}}  {format.summary} ({support})")])
+            rows.append(Row([format.name, f"{format.summary} ({support})"]))
+        show(format_table(Table((), rows), margin=""))
         ctx.exit()
 
 

@@ -38,7 +38,7 @@ from dscheck.trace_validation.inputs.logs import FORMATS
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
 from dscheck.trace_validation.result import Validation
 
-_log = partial(option, "Logs")
+_log_option = partial(option, "Logs")
 _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page with a sequence diagram of the last steps.", HTML),
@@ -48,18 +48,18 @@ _outputs = Outputs(
     ),
 )
 _LOG_OPTIONS = (
-    _log(
+    _log_option(
         "--mapping",
         metavar="FILE",
         help="Python file with a @mapping function, which translates log records to model steps.",
     ),
-    _log(
+    _log_option(
         "--hidden",
         metavar="STEP",
         multiple=True,
         help="A step that the log does not show; repeatable. 'receive' means all handlers.",
     ),
-    _log(
+    _log_option(
         "--max-hidden",
         type=integer_parser(minimum=0),
         metavar="N",
@@ -67,24 +67,30 @@ _LOG_OPTIONS = (
         show_default=True,
         help="Maximum number of hidden steps between two events.",
     ),
-    _log("--complete-sends", is_flag=True, default=None, help="The log shows every message that is sent."),
-    _log(
+    _log_option(
+        "--complete-sends", is_flag=True, default=None, help="The log shows every message that is sent."
+    ),
+    _log_option(
         "--order-by",
         metavar="FIELD",
         help="Sort the events of all logs by this time stamp. With 'none', the logs are one run in an "
         "unknown order.",
     ),
-    _log(
+    _log_option(
         "--each", metavar="FIELD", help="Check the records with each value of this field as a separate run."
     ),
-    _log("--separate", is_flag=True, help="Check each LOG, or each entry of one folder, as a separate run."),
-    _log(
+    _log_option(
+        "--separate", is_flag=True, help="Check each LOG, or each entry of one folder, as a separate run."
+    ),
+    _log_option(
         "--until",
         type=integer_parser(minimum=0),
         metavar="LINE",
         help="Stop after this line of the log, and show the states that the model may be in.",
     ),
-    _log("--format", "--from", type=click.Choice(FORMATS), help="Format of the logs.  [default: detected]"),
+    _log_option(
+        "--format", "--from", type=click.Choice(FORMATS), help="Format of the logs.  [default: detected]"
+    ),
     text_options("Logs"),
 )
 

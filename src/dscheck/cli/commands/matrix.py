@@ -25,6 +25,7 @@ from dscheck.recording.matrix.table import Table, compute_rows
 from dscheck.recording.matrix.terminal import format_heading, format_legend, format_row
 from dscheck.recording.systems import resolve_database
 
+_MUTANTS: Final = {mutant.__name__: mutant for mutant in Isolation.mutants}
 _outputs: Final = Outputs(
     Output("html", "Write the table as an HTML page.", HTML),
     Output("json", "Write the table as JSON.", JSON),
@@ -92,11 +93,8 @@ def matrix(
     click.get_current_context().exit(account.verdict(complete=True).exit_code)
 
 
-_MUTANTS: Final = {mutant.__name__: mutant for mutant in Isolation.mutants}
-
-
 def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:
-    """Search each level for each anomaly that the model covers."""
+    """Yield the rows of `--models`: the anomalies that the model `isolation` permits at each level."""
     schedules = [schedule for schedule in SCHEDULES if schedule.mutant]
     for level in levels or LEVELS:
         yield Row(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Iterator
+from typing import Final
 
 import click
 
@@ -16,7 +17,12 @@ from dscheck.cli.loading import is_in_catalogue, load
 from dscheck.cli.model_search import search_models
 from dscheck.cli.options import completion
 from dscheck.cli.output.console import show
+from dscheck.common.report.text import format_table
+from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import Line
+
+_BULLETS: Final = ("* ", "- ")
+_CODE_INDENT: Final = "    "
 
 
 @click.command()
@@ -39,7 +45,7 @@ def _format_catalogue() -> Iterator[Line]:
         summaries = [(name, _get_summary(load(name))) for name in names]
         yield from _format_rows("  ", summaries)
         yield Line("plain", "")
-    yield Line("note", "dscheck models NAME describes a model; dscheck explore NAME checks it")
+    yield Line("note", "`dscheck models NAME` describes a model; `dscheck explore NAME` checks it")
 
 
 def _format_matches(query: str) -> Iterator[Line]:
@@ -58,16 +64,16 @@ def _format_matches(query: str) -> Iterator[Line]:
             rows.append((f"  {match.mutant.__name__}", _get_summary(match.mutant)))
     yield from _format_rows("", rows)
     yield Line("plain", "")
-    yield Line("note", "dscheck explore NAME checks a model; add --mutant NAME to check one of its mutants")
+    yield Line("note", "`dscheck explore NAME` checks a model; add --mutant NAME to check one of its mutants")
 
 
 def _format_details(model: type[Model], reference: str) -> Iterator[Line]:
     yield Line("heading", model.__name__)
     module_doc = inspect.getdoc(inspect.getmodule(model)) if is_in_catalogue(reference) else None
     text = "\n\n".join(filter(None, (module_doc, _get_doc(model))))
-    yield from (Line("plain", f"  {line}".rstrip()) for line in text.split("\n"))
+    yield from _format_docstring(text)
     parameters = [(f"{key} {param.default}", param.help) for key, param in model.parameters().items()]
-    yield from _format_table("parameters", parameters)
+    yield from _format_section("parameters", parameters)
     for title, kinds in (
         ("actions", ("action", "receive")),
         ("properties", SAFETY),
@@ -78,17 +84,30 @@ def _format_details(model: type[Model], reference: str) -> Iterator[Line]:
         ("views", ("view",)),
         ("terminal states", ("ends",)),
     ):
-        yield from _format_table(
+        yield from _format_section(
             title, [_describe_method(method) for method in declared_in(model) if method.kind in kinds]
         )
     mutants = [(m.__name__, f"{_get_summary(m)} Breaks {m.breaks}.") for m in model.mutants]
-    yield from _format_table("mutants", mutants)
-    yield from _format_table("states", [_describe_count(count) for count in model.pinned])
+    yield from _format_section("mutants", mutants)
+    yield from _format_section("states", [_describe_count(count) for count in model.pinned])
     yield Line("plain", "")
-    yield Line("note", f"dscheck explore {reference} --help lists the options")
+    yield Line("note", f"`dscheck explore {reference} --help` lists the options")
 
 
-def _format_table(title: str, rows: list[tuple[str, str]]) -> Iterator[Line]:
+def _format_docstring(text: str) -> Iterator[Line]:
+    """Yield each paragraph or list item as one line, which the console wraps to its own width."""
+    lines: list[str] = []
+    for line in text.split("\n"):
+        is_prose = line and not line.startswith((_CODE_INDENT, *_BULLETS))
+        if is_prose and lines and lines[-1] and not lines[-1].startswith(_CODE_INDENT):
+            lines[-1] += " " + line.strip()
+        else:
+            lines.append(line)
+    for line in lines:
+        yield Line("plain", f"  {line}".rstrip(), hanging_indent=4 if line.startswith(_BULLETS) else 2)
+
+
+def _format_section(title: str, rows: list[tuple[str, str]]) -> Iterator[Line]:
     if rows:
         yield Line("plain", "")
         yield Line("heading", f"  {title}")
@@ -96,8 +115,7 @@ def _format_table(title: str, rows: list[tuple[str, str]]) -> Iterator[Line]:
 
 
 def _format_rows(margin: str, rows: list[tuple[str, str]]) -> Iterator[Line]:
-    width = max(len(name) for name, _ in rows)
-    yield from (Line("plain", f"{margin}{name:<{width}}  {text}".rstrip()) for name, text in rows)
+    return format_table(Table((), [Row(cells) for cells in rows]), margin)
 
 
 def _describe_method(declared: Declared) -> tuple[str, str]:

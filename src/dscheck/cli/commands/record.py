@@ -17,6 +17,7 @@ from dscheck.cli.output.files import write_text
 from dscheck.cli.output.formats import VERIFICATION_JUNIT, Output, Outputs, render_json
 from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
+from dscheck.common.options import from_arguments
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -31,15 +32,15 @@ from dscheck.recording.workloads import get_workload_name, load_workload_class
 if TYPE_CHECKING:
     from dscheck.consistency.verification import Verification
 
-_system: Final = partial(option, "System")
-_command: Final = partial(option, "Faults by commands", show_default=True)
-_load: Final = partial(option, "Workload", show_default=True)
-_output: Final = partial(option, "Output")
+_system_option: Final = partial(option, "System")
+_fault_option: Final = partial(option, "Faults by commands", show_default=True)
+_workload_option: Final = partial(option, "Workload", show_default=True)
+_output_option: Final = partial(option, "Output")
 _outputs: Final = Outputs(Output("junit", "Write a JUnit XML report; implies --verify.", VERIFICATION_JUNIT))
 
 
 _OPTIONS: Final = (
-    _system(
+    _system_option(
         "--isolation",
         "--reads",
         "--jobs",
@@ -51,18 +52,18 @@ _OPTIONS: Final = (
         "persistence or an acknowledgement mode. The four flags are synonyms.  "
         "[default: depends on the system]",
     ),
-    _system(
+    _system_option(
         "--nodes",
         type=click.IntRange(1),
         metavar="N",
         help="Number of nodes.  [default: depends on the system]",
     ),
-    _system(
+    _system_option(
         "--program",
         metavar="PATH",
         help="The server's executable, or its folder.  [default: the one on the PATH]",
     ),
-    _system(
+    _system_option(
         "--fault",
         "faults",
         metavar="FAULT",
@@ -70,19 +71,19 @@ _OPTIONS: Final = (
         type=click.Choice(list(FAULTS)),
         help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}.",
     ),
-    _system(
+    _system_option(
         "--start-timeout",
         type=parse_seconds,
         metavar="T",
         help="Time limit for a server to start or restart.  [default: 60s]",
     ),
-    _system(
+    _system_option(
         "--recovery-timeout",
         type=parse_seconds,
         metavar="T",
         help="Time limit for the system to work again after a fault.  [default: 30s]",
     ),
-    _command(
+    _fault_option(
         "--fault-command",
         "fault_commands",
         nargs=3,
@@ -91,58 +92,65 @@ _OPTIONS: Final = (
         help="A fault that your commands inject and heal, also for a URL; repeatable. {node} in a command "
         "is one random node, or the targets of NAME:leader, NAME:minority, NAME:majority or NAME:all.",
     ),
-    _command(
+    _fault_option(
         "--node-names",
         metavar="A,B,C",
         help="The names for {node}, in the order of the nodes.  [default: the URL's hosts, or 1,2,3]",
     ),
-    _command(
+    _fault_option(
         "--fault-duration",
         type=parse_seconds,
         metavar="T",
         default="5s",
         help="Time between the inject command and the heal command.",
     ),
-    _command(
+    _fault_option(
         "--command-timeout", type=parse_seconds, metavar="T", default="60s", help="Time limit for a command."
     ),
-    _load(
+    _workload_option(
         "--workload",
         "name",
         metavar="NAME",
         help="Workload, such as append, bank, queue, lock or ./mine.py. An unknown name prints the "
         "list.  [default: append, cas, queue or log, depending on the system]",
     ),
-    _load(
-        "--for", "seconds", type=parse_seconds, metavar="T", default="5s", help="Duration, such as 10s or 5m."
+    _workload_option(
+        "--for",
+        "seconds",
+        type=parse_seconds,
+        metavar="T",
+        default=f"{Run.seconds:g}s",
+        help="Duration, such as 10s or 5m.",
     ),
-    _load("--clients", type=click.IntRange(1, 1000), default=8, help="Number of concurrent clients."),
-    _load(
+    _workload_option(
+        "--clients", type=click.IntRange(1, 1000), default=Run.clients, help="Number of concurrent clients."
+    ),
+    _workload_option(
         "--processes",
         type=click.IntRange(1, 100),
-        default=1,
+        default=Run.processes,
         help="Number of OS processes that run the clients. Use more to saturate a fast server.",
     ),
-    _load(
+    _workload_option(
         "--rate",
         type=click.FloatRange(0, min_open=True),
         metavar="N",
         help="Total operations per second.  [default: unlimited]",
     ),
-    _load(
+    _workload_option(
         "--keys",
         type=click.IntRange(2, 1000),
         default=8,
         help="Number of keys; fewer keys cause more contention.",
     ),
-    _load(
+    _workload_option(
         "--skew",
         type=click.FloatRange(0, 10),
         default=0.0,
         metavar="S",
         help="Zipf exponent of the key distribution; 0 is uniform.",
     ),
-    _load(
+    _workload_option(
         "--max-txn-length",
         "longest",
         aliases=["--longest"],
@@ -151,14 +159,16 @@ _OPTIONS: Final = (
         metavar="N",
         help="Maximum number of reads and writes per transaction.",
     ),
-    _load("--seed", type=int, default=0, help="Random seed of the workload."),
-    _output(
+    _workload_option("--seed", type=int, default=Run.seed, help="Random seed of the workload."),
+    _output_option(
         "--into",
         type=click.Path(path_type=Path),
         help="New folder for the run.  [default: SYSTEM-WORKLOAD, numbered if it exists]",
     ),
-    _output("--verify", is_flag=True, help="Also check the history and write an HTML report."),
-    _output("--verbose", is_flag=True, help="With --verify, show the table of all levels that were checked."),
+    _output_option("--verify", is_flag=True, help="Also check the history and write an HTML report."),
+    _output_option(
+        "--verbose", is_flag=True, help="With --verify, show the table of all levels that were checked."
+    ),
     strictness_options("Output"),
 )
 
@@ -168,30 +178,7 @@ _OPTIONS: Final = (
 @stack(*_OPTIONS)
 @_outputs
 @click.pass_context
-def record(
-    ctx: click.Context,
-    /,
-    target: str,
-    level: str,
-    nodes: int | None,
-    program: str | None,
-    faults: tuple[str, ...],
-    name: str | None,
-    seconds: float,
-    clients: int,
-    processes: int,
-    rate: float | None,
-    keys: int,
-    skew: float,
-    longest: int,
-    seed: int,
-    into: Path | None,
-    verify: bool,
-    verbose: bool,
-    allow_vacuous: bool,
-    strict: bool,
-    **options: Any,
-) -> None:
+def record(ctx: click.Context, /, target: str, name: str | None, into: Path | None, **options: Any) -> None:
     """Run a workload against a real SYSTEM and record the history of its clients' operations.
 
     SYSTEM is sqlite, duckdb, postgres, postgres-replica, mariadb, mysql, etcd, zookeeper, redis,
@@ -204,25 +191,14 @@ def record(
     system, url = resolve_system(target)
     system = system.identify(url)
     name = name or system.default_workload
-    run = Run(
-        database=system,
-        workload=load_workload_class(name)(keys, skew=skew, longest=longest),
-        level=level,
-        url=url,
-        seconds=seconds,
-        clients=clients,
-        processes=processes,
-        rate=rate,
-        seed=seed,
-        faults=(*faults, *_pop_command_faults(options)),
-        nodes=nodes or 0,
-        program=program,
-        start_timeout=options.pop("start_timeout"),
-        recovery_timeout=options.pop("recovery_timeout"),
-        allow_vacuous=allow_vacuous,
+    workload = load_workload_class(name)(options["keys"], skew=options["skew"], longest=options["longest"])
+    faults = (*options["faults"], *_build_command_faults(options))
+    run = from_arguments(
+        Run, options, database=system, url=url, workload=workload, faults=faults, nodes=options["nodes"] or 0
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, name))))
-    check = _prepare_check(run, strict=strict) if verify or strict or files else None
+    needs_check = options["verify"] or options["strict"] or files
+    check = _prepare_check(run, strict=options["strict"]) if needs_check else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(name)):
         history = run.record(
             into or Path(f"{system.name}-{get_workload_name(run.workload)}"),
@@ -230,13 +206,13 @@ def record(
             numbered=into is None,
         )
     show([Line("note", f"recorded: {history}")], err=True)
-    ctx.exit(_report_run(history, check, files, verbose=verbose))
+    ctx.exit(_report_run(history, check, files, verbose=options["verbose"]))
 
 
-def _pop_command_faults(options: dict[str, Any]) -> list[CommandFault]:
-    """Remove the options of `--fault-command` from `options`, and return its faults."""
-    commands, names = options.pop("fault_commands"), options.pop("node_names")
-    seconds, timeout = options.pop("fault_duration"), options.pop("command_timeout")
+def _build_command_faults(options: dict[str, Any]) -> list[CommandFault]:
+    """Return the faults that `--fault-command` defines."""
+    commands, names = options["fault_commands"], options["node_names"]
+    seconds, timeout = options["fault_duration"], options["command_timeout"]
     if names is not None and not commands:
         raise click.UsageError("--node-names is only for --fault-command: add one, or remove the names")
     nodes = () if names is None else tuple(name.strip() for name in names.split(","))

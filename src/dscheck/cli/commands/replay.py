@@ -31,6 +31,8 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
+from dscheck.common.report.text import format_table
+from dscheck.common.report.tree import Row, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.text import Line
 
@@ -38,6 +40,13 @@ _outputs: Final = Outputs(*DIAGRAMS)
 _ORIGIN_SHAPE: Final = {
     "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
 }
+_KEYS: Final = {
+    **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
+    **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),
+}
+"""The number of steps by which each key moves in `--step`. The escape sequences are the arrow keys."""
+_HELP: Final = "Enter: next step   b: back   s: show state   q: quit"
+_STATE_MARGIN: Final = " " * 7
 
 
 @click.command(cls=SectionedCommand, no_args_is_help=True)
@@ -77,7 +86,7 @@ def replay(
         _print_test(saved, outcome, find_needed_revision(type(instance), read_saved_revision(saved)))
         return
     if step:
-        step_through(outcome)
+        _step_through(outcome)
     else:
         show(format_replay(outcome), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
@@ -112,15 +121,7 @@ def _load_class(reference: str, name: str) -> type[Model]:
     return load(reference if has_class_name else f"{reference}:{name}")
 
 
-_KEYS: Final = {
-    **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
-    **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),
-}
-"""The number of steps by which each key moves."""
-_HELP: Final = "Enter: next step   b: back   s: show state   q: quit"
-
-
-def step_through(outcome: Replay) -> None:
+def _step_through(outcome: Replay) -> None:
     """Show one step per key press, or per input line if standard input is not a terminal."""
     trace = outcome.trace
     show([Line("note", _HELP)])
@@ -129,12 +130,11 @@ def step_through(outcome: Replay) -> None:
         if key == "s":
             show(_format_state(trace, position))
         elif direction := _KEYS.get(key):
-            previous, position = position, min(max(position + direction, 0), len(trace.steps))
-            show(
-                _format_position(trace, position)
-                if position != previous or direction < 0
-                else _format_end(outcome)
-            )
+            if position + direction > len(trace.steps):
+                show(_format_end(outcome))
+            else:
+                position = max(position + direction, 0)
+                show(_format_position(trace, position))
         else:
             show([Line("note", _HELP)])
 
@@ -168,6 +168,8 @@ def _format_end(outcome: Replay) -> Iterator[Line]:
 def _format_state(trace: Trace, position: int) -> Iterator[Line]:
     """Yield the variables and the messages in flight after `position` steps."""
     state = list(trace.states())[position]
-    width = max(map(len, state), default=0)
-    yield from (Line("plain", f"       {name:<{width}}  {value}") for name, value in state.items())
-    yield from (Line("sent", f"       {message}") for message in list(iter_in_flight(trace))[position])
+    rows = [Row([name, str(value)]) for name, value in state.items()]
+    yield from format_table(Table((), rows), _STATE_MARGIN)
+    yield from (
+        Line("sent", f"{_STATE_MARGIN}{message}") for message in list(iter_in_flight(trace))[position]
+    )

@@ -115,7 +115,7 @@ def sweep(ctx: click.Context, /, names: tuple[str, ...], **options: Any) -> None
         raise
     show(table.format_footer(), err=use_stderr)
     _outputs.write(table, output_files)
-    ctx.exit(table.exit_code)
+    ctx.exit(table.verdict.exit_code)
 
 
 def _as_list(value: Any) -> list[Any]:

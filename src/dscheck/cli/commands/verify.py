@@ -22,6 +22,8 @@ from dscheck.cli.output.formats import HTML, JSON, VERIFICATION_JUNIT, Output, O
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.options import from_arguments
+from dscheck.common.report.text import format_table
+from dscheck.common.report.tree import Row, Table
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -50,9 +52,11 @@ def _list_levels(ctx: click.Context, _: click.Parameter, is_requested: bool) -> 
         show([Line("heading", family.value), *(Line("plain", f"  {name}") for name in names)])
     for prefix, database in DATABASES.items():
         show([Line("heading", f"{database.name} (its manual: {database.page})")])
-        for name, level in database.levels.items():
-            remark = f"  {database.remarks[name]}" if name in database.remarks else ""
-            show([Line("plain", f"  {f'{prefix}:{name}':<27} {level:<24}{remark}".rstrip())])
+        rows = [
+            Row([f"{prefix}:{name}", level, database.remarks.get(name, "")])
+            for name, level in database.levels.items()
+        ]
+        show(format_table(Table((), rows)))
     ctx.exit()
 
 

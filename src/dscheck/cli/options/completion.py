@@ -15,7 +15,6 @@ import click
 from click.shell_completion import CompletionItem
 
 from dscheck.checker.catalogue import index_classes, names
-from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SELECTABLE
 from dscheck.cli.loading import list_properties
 
@@ -25,6 +24,14 @@ REFERENCE: Final = "dscheck.reference"
 """The key in `Context.meta` of the model's name or path, as typed."""
 
 Completions = list[CompletionItem[str]]
+
+
+class Outline(NamedTuple):
+    """The names in a model that can be completed."""
+
+    mutants: list[str]
+    properties: list[str]
+    parameters: list[str]
 
 
 def complete_models(_: click.Context, __: click.Parameter, prefix: str) -> Completions:
@@ -58,9 +65,11 @@ def complete_parameters(ctx: click.Context, prefix: str) -> Completions:
 def _get_outline(ctx: click.Context) -> Outline:
     """Return the outline of the model that the arguments name."""
     if model := ctx.meta.get(MODEL):
-        return outline_class(model)
+        return Outline(
+            [mutant.__name__ for mutant in model.mutants], list_properties(model), [*model.parameters()]
+        )
     stem, suffix, _ = ctx.meta.get(REFERENCE, "").partition(".py")
-    return outline_file(Path(f"{stem}{suffix}"))
+    return _parse_outline(Path(f"{stem}{suffix}"))
 
 
 def _filter_by_prefix(prefix: str, candidates: Iterable[str]) -> Iterator[str]:
@@ -76,19 +85,7 @@ def _complete_files(prefix: str) -> Iterator[str]:
             yield path
 
 
-class Outline(NamedTuple):
-    mutants: list[str]
-    properties: list[str]
-    parameters: list[str]
-
-
-def outline_class(model: type[Model]) -> Outline:
-    return Outline(
-        [mutant.__name__ for mutant in model.mutants], list_properties(model), [*model.parameters()]
-    )
-
-
-def outline_file(file: Path) -> Outline:
+def _parse_outline(file: Path) -> Outline:
     """Extract the names from the syntax tree of a file. The outline is empty if the file cannot be parsed."""
     outline = Outline([], [], [])
     try:

@@ -19,6 +19,7 @@ from dscheck.cli.output.files import check_output_path, is_stdout, write_text
 from dscheck.common import option_names
 from dscheck.common.formatting import plural
 from dscheck.common.mappings import load_mapping
+from dscheck.common.report.text import format_facts
 from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption
@@ -120,7 +121,7 @@ def show_warnings(history: History) -> None:
 
 def format_account(history: History) -> list[Line]:
     """Return what the reader guessed and left out, for the commands that give no verdict."""
-    return [Line("note", f"  {title:<9} {text}") for title, text in history.account.rows()]
+    return list(format_facts(history.account.facts()))
 
 
 @contextmanager

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from inspect import cleandoc
-from itertools import chain, filterfalse, pairwise
+from itertools import pairwise
 from typing import Any, Final
 
 import click
@@ -34,6 +34,8 @@ ARGUMENTS: Final = "dscheck.arguments"
 """The key in `Context.meta` of the arguments after the command name."""
 _NEGLIGIBLE_SETUP_RATIO: Final = 0.95
 """If this fraction of the time limit remains after set-up, the set-up time is not deducted."""
+_MIN_SECONDS: Final = 0.05
+"""The time limit that remains if set-up has used all of it: a limit must be above 0."""
 
 
 def model_arguments(
@@ -87,8 +89,12 @@ class ModelCommand(SectionedCommand):
         """
         is_completing = ctx.resilient_parsing
         reference, mutant = self._find_model_and_mutant(args, may_load=not is_completing)
-        model = load(reference) if reference and (not is_completing or is_in_catalogue(reference)) else None
-        ctx.meta[MODEL] = mutant_of(model, mutant) if model and mutant and not is_completing else model
+        model = None
+        if reference and (not is_completing or is_in_catalogue(reference)):
+            model = load(reference)
+            if mutant and not is_completing:
+                model = mutant_of(model, mutant)
+        ctx.meta[MODEL] = model
         ctx.meta[REFERENCE] = reference
         ctx.meta[ARGUMENTS] = list(args)
         return super().parse_args(ctx, args)
@@ -123,7 +129,10 @@ class ModelCommand(SectionedCommand):
                 )
 
     def _find_model_and_mutant(self, args: list[str], *, may_load: bool) -> tuple[str, str]:
-        """Return the names of the model and the mutant in the arguments; each is empty if absent."""
+        """Return the names of the model and the mutant in the arguments; each is empty if absent.
+
+        The model's options are not known yet, so a bare word may be the model or the value of an option.
+        """
         options = [param for param in self.params if isinstance(param, click.Option) and not param.is_flag]
         flags = {flag for option in options for flag in (*option.opts, *getattr(option, "aliases", ()))}
         shared = flags - reserved(self)  # in a model, these may be switches, which take no value
@@ -136,9 +145,14 @@ class ModelCommand(SectionedCommand):
                 after_shared[before] = arg
             elif before not in with_value and not arg.startswith("-"):
                 words.append(arg)
-        after_switch = (arg for flag, arg in after_shared.items() if may_load and _has_switch(arg, flag))
-        candidates = chain(filter(is_reference, words), after_switch, filterfalse(str.isdigit, words), words)
-        return next(candidates, ""), mutant
+        if reference := next(filter(is_reference, words), None):
+            return reference, mutant
+        for flag, word in after_shared.items():
+            if may_load and _has_switch(word, flag):
+                return word, mutant
+        # No word names a model. Choose the likeliest one, for the error message.
+        likeliest = [word for word in words if not word.isdigit()] or words
+        return likeliest[0] if likeliest else "", mutant
 
 
 def _has_switch(reference: str, flag: str) -> bool:
@@ -177,5 +191,5 @@ def instantiate_model(
         click.echo(f"{model.__name__} is undecided: {reached} before its setup finished", err=True)
         ctx.exit(Verdict.UNDECIDED.exit_code)
     if limit.seconds_left is not None and limit.seconds_left < _NEGLIGIBLE_SETUP_RATIO * time:
-        options["time"] = max(limit.seconds_left, 1 - _NEGLIGIBLE_SETUP_RATIO)
+        options["time"] = max(limit.seconds_left, _MIN_SECONDS)
     return instance

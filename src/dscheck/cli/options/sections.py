@@ -24,6 +24,7 @@ class SectionedOption(click.Option):
         self.section, self.aliases = section, aliases
 
     def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
+        """Register the aliases too, on a copy, because the help lists the flags of the original."""
         with_aliases = copy(self) if self.aliases else self
         pairs = [alias.partition("/") for alias in self.aliases]
         with_aliases.opts = [*self.opts, *(on for on, _, _ in pairs)]
