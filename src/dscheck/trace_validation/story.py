@@ -51,6 +51,12 @@ if TYPE_CHECKING:
 
 
 _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|\.\.\.|.""", re.DOTALL)
+_STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+\"""")
+_BARE_NAME: Final = re.compile(r"(?<![\w.])[^\W\d]\w*+(?!\s*+[=(.])")
+"""A name that is no field, class or member of an enum."""
+_MESSAGE: Final = re.compile(r"\w++(?:\s*+\(\w++\))?\s++(\w++)\((.*)")
+_FIELD: Final = re.compile(r"(?<!\w)(\w++)\s*+=")
+_CONSTANTS: Final = ("True", "False", "None", "inf", "nan")
 _POSITION: Final = "story_position"
 _STOPS: Final = {
     "depth": "the depth limit was reached",
@@ -76,7 +82,10 @@ def parse_story(text: str) -> list[StoryStep]:
     """Split a story at `;`, line ends and `...`, except inside quotes and parentheses."""
     steps, current, depth, follows_gap = [], "", 0, False
     for token in _TOKEN.findall(f"{text};"):
-        depth += (token == "(") - (token == ")")
+        if token == "(":
+            depth += 1
+        elif token == ")":
+            depth -= 1
         if depth or token not in (";", "\n", "...", "…"):
             current += token
             continue
@@ -147,7 +156,7 @@ class _StorySystem(System):
             self.furthest = max(self.furthest, position + 1)
 
 
-class _Finding(NamedTuple):
+class _SearchResult(NamedTuple):
     """The outcome of one search."""
 
     trace: Trace | None
@@ -168,7 +177,7 @@ def find_story(
     """Search for a shortest run with the steps of a story. Raises DscheckError for invalid input."""
     story = parse_story(text)
     for number, step in enumerate(story, 1):
-        if problem := find_mistake(model, step.label, step.chosen):
+        if problem := _find_mistake(model, step.label, step.chosen):
             raise DscheckError(f"step {number} of the story: {problem}")
     needed = Counter(get_step_name(step.label) for step in story)
     raised = {
@@ -194,14 +203,18 @@ def _decide(
     result: Validation,
     model: Model,
     story: Sequence[StoryStep],
-    search: Callable[[Sequence[StoryStep]], _Finding],
+    search: Callable[[Sequence[StoryStep]], _SearchResult],
     budget: Budget,
 ) -> Validation:
     """Complete the result with a run, or with the first impossible step."""
     trace, step_lines, furthest, report = search(story)
     params = ", ".join(f"{name}={value}" for name, value in model.params.items())
-    limits = (*[params] * bool(params), *["the model's bounds"] * bool(report.pruned))
-    account = result.account + Account(exercised=(Exercise("state", report.states),), assumptions=limits)
+    limits = [params] if params else []
+    if report.pruned:
+        limits.append("the model's bounds")
+    account = result.account + Account(
+        exercised=(Exercise("state", report.states),), assumptions=tuple(limits)
+    )
     result = replace(result, account=account, events=furthest, trace=trace, step_lines=step_lines)
     if trace is not None:
         headline = f"The story is possible in {model}, in {plural(len(trace.steps), 'step')}"
@@ -213,7 +226,9 @@ def _decide(
         return replace(result, headline=f"The story is undecided in {model} at {place}", reasons=(reason,))
     if furthest:
         trace, step_lines, _, _ = search(story[:furthest])
-    reasons = [f"no run gets there with {' and '.join(limits) or 'any steps'}"] * step.follows_gap
+    reasons = []
+    if step.follows_gap:
+        reasons.append(f"no run gets there with {' and '.join(limits) or 'any steps'}")
     reasons += _explain_step(model, trace, step, budget)
     headline = f"The story is impossible in {model} at {place}"
     return replace(
@@ -229,7 +244,7 @@ def _decide(
 
 def _search(
     model: Model, depth: int | None, budget: Budget, progress: Progress | None, story: Sequence[StoryStep]
-) -> _Finding:
+) -> _SearchResult:
     system = _StorySystem(model, story)
 
     def report_progress(counters: dict[str, int]) -> None:
@@ -247,14 +262,14 @@ def _search(
     furthest = system.furthest
     if report.finding is None:
         system.audit(AUDIT_SAMPLE_SIZE, budget.seconds_left)
-        return _Finding(None, (), furthest, report)
+        return _SearchResult(None, (), furthest, report)
     trace, finding, _ = build_counterexample(system, report, seconds=budget.seconds_left, minimize=False)
     assert trace is not None
     assert finding is not None
     if failure := finding.failure:
         labels = "; ".join(step.label for step in trace.steps) or "no steps"
         raise ModelError(f"{failure.where}: {finding.name} raised {failure.error}, after {labels}")
-    return _Finding(*_project(trace), furthest, report)
+    return _SearchResult(*_project(trace), furthest, report)
 
 
 def _project(trace: Trace) -> tuple[Trace, tuple[str, ...]]:
@@ -264,7 +279,9 @@ def _project(trace: Trace) -> tuple[Trace, tuple[str, ...]]:
         places.append(
             next((f"step {one.after} of the story" for one in step.changes if one.variable == _POSITION), "")
         )
-        own = len(step.chosen) - sum(text in map(format_value, _Match) for text in step.chosen[-1:])
+        own = len(step.chosen)
+        if step.chosen and step.chosen[-1] in map(format_value, _Match):
+            own -= 1  # the last choice is the story's, not the model's
         changes = tuple(change for change in step.changes if change.variable != _POSITION)
         steps.append(
             replace(step, changes=changes, picks=step.picks[:own], chosen=step.chosen[:own], irrelevant=())
@@ -275,7 +292,8 @@ def _project(trace: Trace) -> tuple[Trace, tuple[str, ...]]:
 
 def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Budget) -> list[str]:
     """Return why a step is not possible at the end of a trace, or else at the start."""
-    records: list[Any] = [*(list_trace_records(trace, {}) if trace else ()), Reading(step.label)]
+    records: list[Any] = list(list_trace_records(trace, {})) if trace else []
+    records.append(Reading(step.label))
     request = Request(sources=[("the story", records)], mapping=lambda reading: reading, hidden=())
     try:
         followed = follow_logs(model, request, budget)
@@ -293,16 +311,11 @@ def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Bu
     return [f"{prefix}{abridge(step.label)} {cause}"]
 
 
-_STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+\"""")
-_BARE_NAME: Final = re.compile(r"(?<![\w.])[^\W\d]\w*+(?!\s*+[=(.])")
-"""A name that is no field, class or member of an enum."""
-_MESSAGE: Final = re.compile(r"\w++(?:\s*+\(\w++\))?\s++(\w++)\((.*)")
-_FIELD: Final = re.compile(r"(?<!\w)(\w++)\s*+=")
-_CONSTANTS: Final = ("True", "False", "None", "inf", "nan")
+def _find_mistake(model: Model, label: str, chosen: str) -> str:
+    """Return why no step of the model can ever have this label and these choices; empty if one may.
 
-
-def find_mistake(model: Model, label: str, chosen: str) -> str:
-    """Return why no step of the model can ever have this label and these choices; empty if one may."""
+    Without this check, a typo would be reported as an impossible step.
+    """
     name = get_step_name(label)
     if name not in list_step_names(model):
         return describe_unknown_step(model, name)
@@ -317,10 +330,11 @@ def find_mistake(model: Model, label: str, chosen: str) -> str:
     if labels or not (message := _MESSAGE.match(unquoted)):
         return ""
     classes = {cls.__name__: cls for cls in model._behaviour.list_received()}
-    if message[1] not in classes:
-        return f"{model} has no message {abridge(message[1])}. {suggest(message[1], classes)}"
-    names = [field.name for field in fields(classes[message[1]]) if field.name not in ("src", "dst")]
-    written = iter(_FIELD.findall(message[2]))
+    class_name, arguments = message.groups()
+    if class_name not in classes:
+        return f"{model} has no message {abridge(class_name)}. {suggest(class_name, classes)}"
+    names = [field.name for field in fields(classes[class_name]) if field.name not in ("src", "dst")]
+    written = iter(_FIELD.findall(arguments))
     if not all(field in written for field in names):
-        return f"write all fields of {message[1]} in order ({', '.join(names)}), or leave out the message"
+        return f"write all fields of {class_name} in order ({', '.join(names)}), or leave out the message"
     return ""

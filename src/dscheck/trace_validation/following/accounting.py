@@ -107,9 +107,11 @@ def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
 
 def _find_log_of_unnamed_node(attempt: Attempt) -> str:
     """Return one of several logs whose name alone shows which node of a class takes its steps."""
+    if len(attempt.logs) < 2 or attempt.reader.files_by_actor:
+        return ""
     nodes = attempt.interpreter.variables.nodes
     classes: list[type] = [type(node) for node in nodes.values()]
-    for log in attempt.logs if len(attempt.logs) > 1 and not attempt.reader.files_by_actor else ():
+    for log in attempt.logs:
         node = nodes.get(PurePath(log.name).name.partition(".")[0])
         if classes.count(type(node)) > 1:
             return log.name
@@ -167,8 +169,9 @@ def _name_all(noun: str, names: Sequence[str], reason: str, remedy: str = "") ->
 def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
     """Yield the fields that the default mapping ignored; those that may matter come first."""
     unused = dict(attempt.reader.default.unused)
-    for field, reason in attempt.search.ties.find().items() if attempt.search else ():
-        unused[field] = unused.get(field) or reason
+    if attempt.search:
+        for field, reason in attempt.search.ties.find().items():
+            unused[field] = unused.get(field) or reason
     suspects = [field for field, reason in unused.items() if reason]
     for field in suspects[:_MAX_SUSPECTS]:
         yield _name_fields([field], unused[field], "rename it, or write a mapping")

@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 
 _POLL_INTERVAL: Final = 128
 _PROGRESS_SECONDS: Final = 0.25
+_PROBE_STEPS: Final = 5_000
+"""The `max_steps` of the search that tests whether unlogged receipts or losses explain a mismatch."""
 
 
 class _StepLimitReached(KeyboardInterrupt):
@@ -125,10 +127,6 @@ class Attempt:
         return self.is_exhausted and self.search is not None and not self.search.needs_more_hidden
 
 
-_PROBE_STEPS: Final = 5_000
-"""The `max_steps` of the search that tests whether unlogged receipts or losses explain a mismatch."""
-
-
 def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
     """Return the pass that decides whether the logs fit."""
     attempt = _search_with_copies(model, request, budget)
@@ -140,17 +138,21 @@ def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
 
 
 def _search_with_copies(model: Model, request: Request, budget: Budget) -> Attempt:
-    """Search on the model's network; if that fails after it merged equal messages, also keep them apart."""
+    """Search on the model's network, and if necessary on one that counts the copies of a message.
+
+    A model's network may merge equal messages, while the real one delivers each. So a search that has merged
+    some does not refute the log by itself.
+    """
     merging = Attempt(model, request, budget).run()
-    is_thorough = not _has_merged(merging)
-    if is_thorough:
+    has_tried_all_orders = not _has_merged(merging)
+    if has_tried_all_orders:
         merging = _try_all_orders(merging, budget)
     if merging.fits or merging.was_interrupted or not _has_merged(merging):
         return merging
     counting = _try_all_orders(Attempt(model, replace(request, counts_copies=True), budget).run(), budget)
     if counting.fits or (counting.is_refuted and not _sees_network(counting)):
         return counting  # unless the model can see them, more copies only allow more runs
-    if not is_thorough:
+    if not has_tried_all_orders:
         merging = _try_all_orders(merging, budget)
     return max(merging, counting, key=lambda one: (one.fits, not one.is_refuted, one.furthest))
 
@@ -178,24 +180,18 @@ def _try_all_orders(attempt: Attempt, budget: Budget) -> Attempt:
 
 def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
     """Return `receive` or `lose` if the logs never show such steps, and with them a run may get further."""
-    interpreter, request, named = attempt.interpreter, attempt.request, attempt.reader.steps_named
-    if request.hidden is not None or not interpreter.context.network.tables or interpreter.first_violation:
+    interpreter = attempt.interpreter
+    network = interpreter.context.network
+    if attempt.request.hidden is not None or not network.tables or interpreter.first_violation:
         return ""
-    kinds = {
-        "receive": list(interpreter.steps.handlers),
-        "lose": ["lose"] * interpreter.context.network.may_lose,
-    }
-    for kind, names in kinds.items():
-        if not names or (kind == "lose" and not interpreter.context.network.was_inspected):
-            continue
-        rest = chain.from_iterable(stream.unread for stream in attempt.streams)
-        with suppress(DscheckError, Restart):
-            while not any(named[name] for name in (kind, *names)) and next(rest, None):
-                pass
-        if any(named[name] for name in (kind, *names)):
+    steps_by_kind = {"receive": list(interpreter.steps.handlers)}
+    if network.may_lose and network.was_inspected:
+        steps_by_kind["lose"] = ["lose"]
+    for kind, names in steps_by_kind.items():
+        if not names or _logs_show_any(attempt, [kind, *names]):
             continue
         guessing = replace(
-            request,
+            attempt.request,
             hidden=names,
             max_hidden=_PROBE_STEPS,
             max_steps=_PROBE_STEPS,
@@ -206,3 +202,16 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
         if not probe.is_refuted or probe.furthest > attempt.furthest:
             return kind
     return ""
+
+
+def _logs_show_any(attempt: Attempt, steps: list[str]) -> bool:
+    """Return whether a record names one of the steps. It reads on in the logs until one does."""
+
+    def was_named() -> bool:
+        return any(attempt.reader.steps_named[step] for step in steps)
+
+    unread = chain.from_iterable(stream.unread for stream in attempt.streams)
+    with suppress(DscheckError, Restart):
+        while not was_named() and next(unread, None):
+            pass
+    return was_named()

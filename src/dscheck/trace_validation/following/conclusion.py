@@ -28,22 +28,6 @@ if TYPE_CHECKING:
 _MAX_ADVISED: Final = 4
 
 
-def _advise(attempt: Attempt) -> list[str]:
-    """Say what the log should show, so that fewer runs fit it."""
-    search, wanted = attempt.search, []
-    if search is None:
-        return []
-    if search.hidden_tried:
-        wanted.append(
-            f"the steps {join_with_and(name for name, _ in search.hidden_tried.most_common(_MAX_ADVISED))}"
-        )
-    if names := list(dict.fromkeys(cell.name for cell, _ in search.uncertain.most_common()))[:_MAX_ADVISED]:
-        wanted.append(f"the values of {join_with_and(names)}")
-    if attempt.request.tries_all_orders:
-        wanted.append("a common order or vector clocks")
-    return [f"to decide it, log {'; or '.join(wanted)}"] if wanted else []
-
-
 def _name_logs(names: Sequence[str]) -> str:
     return join_with_and(names) if len(names) <= 3 else f"the {len(names)} logs"
 
@@ -61,7 +45,7 @@ def describe_interruption(model: Model, logs: Sequence[str], interrupt: Keyboard
     )
 
 
-class Report:
+class Conclusion:
     """Builds the result of an attempt."""
 
     def __init__(self, attempt: Attempt, remarks: Account) -> None:
@@ -73,7 +57,18 @@ class Report:
         self._is_plural = len(names) > 1
 
     def advise(self) -> list[str]:
-        return _advise(self._attempt)
+        """Say what the log should show, so that fewer runs fit it."""
+        search, wanted = self._attempt.search, []
+        if search is None:
+            return []
+        if search.hidden_tried:
+            steps = [name for name, _ in search.hidden_tried.most_common(_MAX_ADVISED)]
+            wanted.append(f"the steps {join_with_and(steps)}")
+        if names := list(dict.fromkeys(cell.name for cell, _ in search.uncertain.most_common())):
+            wanted.append(f"the values of {join_with_and(names[:_MAX_ADVISED])}")
+        if self._attempt.request.tries_all_orders:
+            wanted.append("a common order or vector clocks")
+        return [f"to decide it, log {'; or '.join(wanted)}"] if wanted else []
 
     def describe_obstacle(self) -> str:
         """Return a clause that says where and why an attempt found no run."""
@@ -91,44 +86,22 @@ class Report:
         if verdict is not Verdict.HOLDS:
             headline = f"{self._subject}: undecided, because {account.obstacle}"
         reasons = [f"more states may be possible there: {stop}"] if stop else []
-        if violation := self._attempt.interpreter.first_violation:
-            reasons.append(f"another run that fits up to {violation[1]} violates {violation[0]} there")
-        states = [
-            {**format_variables(goal.variables), "in_flight": format_value(frozenset(goal.in_flight))}
-            for goal in (() if until is None else search.goals)
-        ]
-        distinct = tuple({tuple(state.values()): state for state in states}.values())
+        reasons += self._describe_other_violation()
         result = self._build(verdict, headline, reasons, search.goals[0], account)
-        return replace(result, states=distinct)
+        return result if until is None else replace(result, states=_format_distinct_states(search.goals))
 
     def describe_undecided(self, stop: str, advice: Sequence[str]) -> Validation:
         search = self._attempt.search
-        event = search and search.frontier_event
-        dead_end = (
-            search.dead_end
-            if search and search.dead_end and search.dead_end.progress == search.furthest
-            else None
-        )
-        event = dead_end.event if dead_end else event
-        place = (
-            f" at {self._format_place(event.where, is_counted=not self._attempt.was_interrupted)}"
-            if event
-            else ""
-        )
-        reasons = [
-            stop,
-            *([f"in the runs that were tried, {dead_end.mismatch.text}"] if dead_end else []),
-            *(dead_end.mismatch.details if dead_end else ()),
-            *advice,
-        ]
-        headline = f"{self._subject} {'are' if self._is_plural else 'is'} undecided{place}"
-        result = self._build(
-            Verdict.UNDECIDED,
-            headline,
-            reasons,
-            dead_end.snapshot if dead_end else None,
-            self._build_account(),
-        )
+        event = search.frontier_event if search else None
+        reasons, last = [stop], None
+        if search and (dead_end := search.dead_end) and dead_end.progress == search.furthest:
+            event, last = dead_end.event, dead_end.snapshot
+            reasons.append(f"in the runs that were tried, {dead_end.mismatch.text}")
+            reasons += dead_end.mismatch.details
+        headline = f"{self._subject} {'are' if self._is_plural else 'is'} undecided"
+        if event:
+            headline += f" at {self._format_place(event.where, is_counted=not self._attempt.was_interrupted)}"
+        result = self._build(Verdict.UNDECIDED, headline, [*reasons, *advice], last, self._build_account())
         return self._locate(result, event.where, event.record) if event else result
 
     def describe_mismatch(self, dead_end: DeadEnd) -> Validation:
@@ -137,13 +110,13 @@ class Report:
         reasons = [mismatch.text, *mismatch.details]
         headline = f"{self._subject} {'do' if self._is_plural else 'does'} not fit {self._model} {place}"
         if finding := mismatch.finding:
-            arguments = f" for {finding.arguments_text}" * bool(finding.arguments)
+            arguments = f" for {finding.arguments_text}" if finding.arguments else ""
             verb = "violate" if self._is_plural else "violates"
             headline, reasons = f"{self._subject} {verb} {finding.name}{arguments} {place}", []
         elif mismatch.cells:
             reasons.append(_describe_last_write(dead_end))
-        if not finding and (violation := self._attempt.interpreter.first_violation):
-            reasons.append(f"another run that fits up to {violation[1]} violates {violation[0]} there")
+        if not finding:
+            reasons += self._describe_other_violation()
         logs, nodes = len(self._attempt.logs), len(self._model.layout.nodes)
         if mismatch.stage is Stage.NO_MESSAGE and 1 < logs < nodes:
             reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
@@ -151,6 +124,12 @@ class Report:
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
         result = replace(result, finding=finding)
         return self._locate(result, event.where, event.record) if event else result
+
+    def _describe_other_violation(self) -> list[str]:
+        if self._attempt.interpreter.first_violation is None:
+            return []
+        name, where = self._attempt.interpreter.first_violation
+        return [f"another run that fits up to {where} violates {name} there"]
 
     def _build(
         self, verdict: Verdict, headline: str, reasons: Sequence[str], last: Snapshot | None, account: Account
@@ -166,7 +145,7 @@ class Report:
             reasons=tuple(reasons),
             trace=trace,
             step_lines=step_lines,
-            events=self._attempt.search.furthest if self._attempt.search else 0,
+            events=self._attempt.furthest,
             account=account,
             liberties=count_by_kind(last.state.liberties if last else {}),
             was_interrupted=self._attempt.was_interrupted,
@@ -186,6 +165,14 @@ class Report:
 
     def _build_account(self) -> Account:
         return build_account(self._attempt) + self._remarks
+
+
+def _format_distinct_states(goals: Sequence[Snapshot]) -> tuple[dict[str, str], ...]:
+    by_values = {}
+    for goal in goals:
+        state = {**format_variables(goal.variables), "in_flight": format_value(frozenset(goal.in_flight))}
+        by_values[tuple(state.values())] = state
+    return tuple(by_values.values())
 
 
 def _describe_last_write(dead_end: DeadEnd) -> str:

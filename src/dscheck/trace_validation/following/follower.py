@@ -18,7 +18,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.following.accounting import describe_hidden
 from dscheck.trace_validation.following.attempt import Attempt, find_unlogged_cause, search_fully
-from dscheck.trace_validation.following.conclusion import Report, describe_interruption
+from dscheck.trace_validation.following.conclusion import Conclusion, describe_interruption
 from dscheck.trace_validation.inputs.events import Restart, locate_error
 from dscheck.trace_validation.inputs.logs import Source
 from dscheck.trace_validation.inputs.time_stamps import SAMPLE_SIZE, find_time_field
@@ -38,7 +38,11 @@ _ROTATION: Final = re.compile(r"(?<=\.)(\w++)(?:\.[0-9]++)?(?:\.gz)?$")
 
 
 def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
-    """Follow the logs, with the parameters that they ask for. Raises DscheckError."""
+    """Follow the logs. Raises DscheckError.
+
+    A record may need other parameters or another revision of the model. Reading it raises `Restart`, and the
+    logs are followed again from their first line.
+    """
     original, tried, scans_first = model.params, [model.params], False
     while True:
         try:
@@ -54,7 +58,8 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
                 if model.params in tried or len(tried) > _MAX_RESTARTS:
                     raise LogError(f"the log asks for {quote(restart.params)}, but earlier for other values")
             except DscheckError as error:
-                raise locate_error(DscheckError(str(error)), request.sources[0][0], restart.where) from error
+                first_log, _ = request.sources[0]
+                raise locate_error(DscheckError(str(error)), first_log, restart.where) from error
             tried.append(model.params)
             scans_first = restart.where.line > _EARLY_LINES
             continue
@@ -96,28 +101,28 @@ def _follow_with(model: Model, request: Request, budget: Budget) -> Validation:
 
 
 def _conclude(attempt: Attempt, remarks: Account, budget: Budget) -> Validation:
-    report, search = Report(attempt, remarks), attempt.search
+    conclusion, search = Conclusion(attempt, remarks), attempt.search
     if search and search.goals:
-        return report.describe_fit(search)
+        return conclusion.describe_fit(search)
     if attempt.stop:
-        return report.describe_undecided(attempt.stop, report.advise())
+        return conclusion.describe_undecided(attempt.stop, conclusion.advise())
     assert search is not None
     assert search.dead_end, "an exhausted search has met a dead end"
     if search.needs_more_hidden:
         stop = f"no run with {describe_hidden(attempt)} gets further, but one with more may"
-        return report.describe_undecided(
-            stop, [f"{format_option('max_hidden')} allows more", *report.advise()]
+        return conclusion.describe_undecided(
+            stop, [f"{format_option('max_hidden')} allows more", *conclusion.advise()]
         )
     if absent := _find_absent_node(attempt, search.dead_end):
         stop = f"its vector clock counts events of {absent}, but the log has no step of that node"
-        return report.describe_undecided(stop, [f"add the log of {absent}"])
+        return conclusion.describe_undecided(stop, [f"add the log of {absent}"])
     if unlogged := find_unlogged_cause(attempt, budget):
         noun = "receipts" if unlogged == "receive" else "lost messages"
         advice = f"log them, or let the search guess them with {format_option('hidden', unlogged)}"
-        return report.describe_undecided(
+        return conclusion.describe_undecided(
             f"the log shows no {noun}, and some could explain this line", [advice]
         )
-    return report.describe_mismatch(search.dead_end)
+    return conclusion.describe_mismatch(search.dead_end)
 
 
 def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
@@ -134,7 +139,11 @@ def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
 
 
 def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> tuple[Attempt, Account]:
-    """Search in the order of the time stamps, if there are any. That only another order fits is a doubt."""
+    """Search in the order of the time stamps, if there are any, and then in any order.
+
+    If only the second search finds a run, either the clocks or the implementation are wrong. The returned
+    account then has a doubt, which makes the result undecided.
+    """
     field = _find_time_field(Attempt(model, request, budget))
     if not field:
         return search_fully(model, request, budget), Account()
@@ -142,7 +151,7 @@ def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> t
     timed = search_fully(model, replace(request, follows_time=True), budget)
     if timed.fits or timed.was_interrupted:
         return timed, Account()
-    failure = Report(timed, Account()).describe_obstacle()
+    failure = Conclusion(timed, Account()).describe_obstacle()
     remedy = (
         f"if the clocks of the logs agree, use {format_option('order_by', field)}; "
         f"if they do not, {format_option('order_by', 'none')}"
@@ -187,9 +196,20 @@ def _find_common_actor(attempt: Attempt, runs: dict[str, list[tuple[str, Source]
 def _conclude_for_possible_runs(
     attempt: Attempt, remarks: Account, node: str, runs: dict[str, list[tuple[str, Source]]], budget: Budget
 ) -> Validation:
-    """Give a verdict on logs as one run only if they have the same one as separate runs."""
-    request = replace(attempt.request, time_field="", follows_time=False, tries_all_orders=False)
-    request = replace(request, counts_copies=False, sends_are_inline=False, keep_run=False, until=None)
+    """Conclude on logs that were followed as one run, but may be several, since `node` acts in each.
+
+    They are also followed separately. If that gives another verdict, the result is undecided or warns.
+    """
+    request = replace(
+        attempt.request,
+        time_field="",
+        follows_time=False,
+        tries_all_orders=False,
+        counts_copies=False,
+        sends_are_inline=False,
+        keep_run=False,
+        until=None,
+    )
     verdicts = {
         name: _follow_alone(attempt.model, replace(request, sources=sources), budget)
         for name, sources in runs.items()
@@ -201,7 +221,7 @@ def _conclude_for_possible_runs(
         if result.verdict is Verdict.VIOLATED and Verdict.VIOLATED not in verdicts.values():
             remedy += f"; if they are one run, {format_option('order_by', 'none')}"
             stop = f"{suspicion}, and none of them is refuted alone"
-            return Report(attempt, remarks).describe_undecided(stop, [remedy])
+            return Conclusion(attempt, remarks).describe_undecided(stop, [remedy])
         return replace(result, reasons=(*result.reasons, f"{suspicion}; {remedy}"))
     if failing := [name for name, verdict in verdicts.items() if verdict is not Verdict.HOLDS]:
         suspicion += f", and {failing[0]} does not fit alone"

@@ -50,7 +50,8 @@ def follow_runs(
             started = budget.elapsed()
             result = follow_logs(model, one, budget)
             results.append(replace(result, run=name, seconds=result.seconds - started))
-            if stop := result.reasons[0] if result.was_interrupted else budget.exhausted_reason:
+            stop = result.reasons[0] if result.was_interrupted else budget.exhausted_reason
+            if stop:
                 break
     except KeyboardInterrupt as interrupt:
         if not results:
@@ -136,13 +137,17 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
         )
     else:
         headline = f"the runs are undecided, because {account.obstacle}"
-    unstarted = [f"{plural(count - len(runs), 'run')} not started: {stop}"] if len(runs) < count else []
+    reasons = []
+    if len(runs) < count:
+        reasons.append(f"{plural(count - len(runs), 'run')} not started: {stop}")
+    if worst.verdict is not Verdict.HOLDS:
+        reasons += [worst.describe_run(), *worst.reasons]
     return replace(
         worst,
         verdict=verdict,
         headline=headline,
         logs=tuple(dict.fromkeys(name for run in runs for name in run.logs)),
-        reasons=(*unstarted, *([] if worst else [worst.describe_run(), *worst.reasons])),
+        reasons=tuple(reasons),
         events=events,
         account=account,
         liberties=dict(liberties),
@@ -160,7 +165,7 @@ def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:
         if omission.reason in COVERAGE_REASONS.values():
             continue
         amount, _, noun = omission.what.partition(" ")
-        if amount != f"{omission.count:,}" or " " in noun:
+        if amount != f"{omission.count:,}" or " " in noun:  # not of the form "3 lines"
             merged[omission.what, omission.reason] = omission
             continue
         noun = noun.removesuffix("s")

@@ -38,9 +38,12 @@ Position = tuple[int, ...]
 
 
 class _Option(NamedTuple):
+    """A beam of states from which the search can go on."""
+
     position: Position
     states: list[State]
     is_last: bool
+    """Whether no alternative follows it, so that the search need not be able to come back."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,16 +91,17 @@ class Search:
         self._width = 1 if hidden or tries_all_orders else _BEAM_WIDTH
         self._is_linear = len(streams) == 1 and not hidden
         self._stack: list[tuple[Iterator[_Option], int]] = []
+        """The untried alternatives, each with the mark to which the base must be undone for them."""
         self._visited: set[tuple[Position, int]] = set()
         self._stream_of: dict[Any, int] = {}
         self._current_stream = self._diagnoses = 0
         self.goals: list[Snapshot] = []
         self.furthest = 0
         """The largest number of events that some run explains."""
-        self.where = Location("", 0)
-        """The event that is being applied."""
         self.frontier_event: Event | None = None
         """An event that follows such a run."""
+        self.where = Location("", 0)
+        """The event that is being applied."""
         self.dead_end: DeadEnd | None = None
         self.order_matters = len(streams) > 1 and bool(hidden)
         """Whether another order of the streams' events could give other states."""
@@ -171,8 +175,8 @@ class Search:
         if progress % _CUT_INTERVAL == 0:
             for stream, index in zip(self._streams, position, strict=True):
                 stream.trim(index)
-            for state in states if not self._keeps_run else ():
-                if state.path:
+            for state in states:
+                if state.path and not self._keeps_run:
                     state.path.cut(KEPT_MOVES)
 
     # -- successors
@@ -182,28 +186,28 @@ class Search:
     ) -> Iterator[_Option]:
         """Yield the successors, those with the fewest hidden steps first."""
         enabled = self._list_enabled(heads)
+        _, first_event = enabled[0]
+        last_stream, _ = enabled[-1]
         if sum(position) == self.furthest:
-            self.frontier_event = enabled[0][1]
+            self.frontier_event = first_event
         if self._is_linear and self._interpreter.context.network.may_duplicate:
-            successors = self._apply_without_repeats(states, enabled[0][1])
+            successors = self._apply_without_repeats(states, first_event)
             if self._interpreter.has_deferred_repeats:
                 yield from self._split((position[0] + 1,), successors, is_last=False)
         layer, seen, is_dead_end = states, set[int](), True
         for level in range(self._max_hidden + 1):
             if level:
-                layer = self._take_hidden_steps(layer, seen, enabled[0][1].where)
+                layer = self._take_hidden_steps(layer, seen, first_event.where)
             if not layer:
                 break
             if self._hidden and level == self._max_hidden and not self.needs_more_hidden:
-                self.needs_more_hidden = self._has_new_successor(layer, seen, enabled[0][1].where)
+                self.needs_more_hidden = self._has_new_successor(layer, seen, first_event.where)
             for index, successors in self._apply_events(layer, enabled):
                 is_dead_end, self._current_stream = False, index
                 if len(enabled) > 1:
                     self._count_order(successors, heads[index], enabled)
                 after = (*position[:index], position[index] + 1, *position[index + 1 :])
-                is_last = level == self._max_hidden and (
-                    not self._tries_all_orders or index == enabled[-1][0]
-                )
+                is_last = level == self._max_hidden and (not self._tries_all_orders or index == last_stream)
                 yield from self._split(after, successors, is_last=is_last)
         if is_dead_end and sum(position) == self.furthest and self._diagnoses < _MAX_DIAGNOSES:
             self._diagnoses += 1
@@ -225,7 +229,7 @@ class Search:
             events.sort(key=lambda pair: pair[0] != self._current_stream)
         if self._follows_time:
             earliest = min(get_time(event) for _, event in events)
-            return [pair for pair in events if get_time(pair[1]) == earliest]
+            return [(index, event) for index, event in events if get_time(event) == earliest]
         return events
 
     def _count_order(
@@ -283,9 +287,9 @@ class Search:
             for state in found:
                 state.liberties = add_liberty(state.liberties, Liberty.CHOSEN_READINGS)
         if len(found) > 1:
-            found = list({self._base.fingerprint(state.delta): state for state in reversed(found)}.values())[
-                ::-1
-            ]
+            # Of equal states, keep the first.
+            distinct = {self._base.fingerprint(state.delta): state for state in reversed(found)}
+            found = list(reversed(distinct.values()))
             self._note_differences(found)
         return found
 

@@ -36,7 +36,7 @@ _MAX_STATES: Final = 64
 _MIN_AGREEMENT: Final = 0.8
 _MIN_RECORDS: Final = 4
 _MIN_UNUSUAL: Final = 3
-"""Numbers and flags can agree by accident in fewer unusual values."""
+"""Numbers and flags often agree by accident, so this many agreements must not be on the commonest value."""
 _MIN_EARLY_CHANGES: Final = 5
 """After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
 _NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
@@ -120,11 +120,14 @@ class Ties:
     def _find_accompanied_variable(self, by_place: Mapping[Location, _Sighting]) -> str:
         """Return a variable of nodes that a field stands for, although the field hardly changes.
 
-        The field is in just the records of those nodes, has each new value, and mostly agrees but not always.
+        That is assumed if the field occurs only in the records of nodes with that variable, has the new value
+        whenever the variable changes, and agrees with it in most records but not in all.
         """
         others = [parts for where, parts in self._parts_by_place.items() if where not in by_place]
+        if not others:
+            return ""
         sightings = list(by_place.values())
-        for part in sightings[0].parts if others else ():
+        for part in sightings[0].parts:
             if any(part in parts for parts in others) or not all(part in one.parts for one in sightings):
                 continue
             agreement = sum(one.parts[part] for one in sightings) / len(sightings)
@@ -173,10 +176,14 @@ def _iter_values(ignored: Mapping[str, Any], nodes: set[str]) -> Iterator[tuple[
     level = list(ignored.items())
     for _ in range(_MAX_DEPTH):
         yield from ((name, value) for name, value in level if type(value) is not Prefix)
-        level = [(f"{name}.{inner}", part) for name, value in level for inner, part in _split(value, nodes)]
+        level = [
+            (f"{name}.{inner}", part)
+            for name, value in level
+            for inner, part in _iter_inner_values(value, nodes)
+        ]
 
 
-def _split(value: Any, nodes: set[str]) -> Iterator[tuple[Any, Any]]:
+def _iter_inner_values(value: Any, nodes: set[str]) -> Iterator[tuple[Any, Any]]:
     """Yield the items of an object or a short list; of a text, its `name=value` pairs and one of `nodes`."""
     if isinstance(value, dict):
         yield from value.items()

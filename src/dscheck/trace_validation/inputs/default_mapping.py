@@ -77,12 +77,11 @@ class DefaultMapping:
         self._shared_names = of_nodes.intersection(variables_of(type(self._model)))
         self._properties = {name for cls in owners for name in _list_properties(cls)}
         layout = self._model.layout
-        self._names = {
-            *self._variables,
-            "in_flight",
-            *["up"] * bool(layout.up),
-            *["partition"] * bool(layout.partition),
-        }
+        self._names = {*self._variables, "in_flight"}
+        if layout.up:
+            self._names.add("up")
+        if layout.partition:
+            self._names.add("partition")
         levels = [layout.default(place) for place in layout.places if place.name == "level"]
         self._has_numeric_level = bool(levels) and all(type(level) is int for level in levels)
         """Whether the model has a variable `level`, which is not the level of a log line."""
@@ -182,14 +181,16 @@ class DefaultMapping:
 
     def _pop_parts(self, rest: dict[str, Any]) -> Iterator[tuple[str, Any]]:
         present = _PART_KEYS.intersection(rest)
-        for part, (keys, types) in _PARTS.items() if present else ():
+        if not present:
+            return
+        for part, (keys, types) in _PARTS.items():
             for key in filter(present.__contains__, keys):
                 value = rest.get(key)
                 is_variable = key in self._variables and not (part == "after" and self._has_variables(value))
                 if isinstance(value, types) and not is_variable:
                     yield part, rest.pop(key)
                     break
-                if key == part != "clock" and value is not None and not is_variable:
+                if key == part and part != "clock" and value is not None and not is_variable:
                     raise LogError(f'"{key}" is {describe(value)}, but must be a {types[0].__name__}')
 
     def _has_variables(self, value: Any) -> bool:
@@ -201,13 +202,19 @@ class DefaultMapping:
 
     def _is_variable(self, path: str) -> bool:
         match = _VARIABLE.match(str(path))
-        return match is not None and match[1] in self._names and match.string[match.end() :][:1] in "[)"
+        return (
+            match is not None
+            and match[1] in self._names
+            and match.string[match.end() :][:1] in ("", "[", ")")
+        )
 
     def _pop_message_fields(self, handler: str, rest: dict[str, Any], message: Any) -> dict[str, Any]:
         classes = self._model._behaviour.list_received(handler)
         names = {field.name for cls in classes for field in fields(cls)}
-        names -= {name for name in self._variables if name in message}  # so the one beside it is the variable
-        for name in sorted(names & rest.keys() & self._variables.keys()):
+        # If the message has the field already, the same name beside the message means the variable.
+        names -= {name for name in self._variables if name in message}
+        if ambiguous := names & rest.keys() & self._variables.keys():
+            name = min(ambiguous)
             raise LogError(
                 f'{name} may be a field of the message or a variable; put it in "message" or "state"'
             )
@@ -241,6 +248,7 @@ class DefaultMapping:
         return facts
 
     def _is_by_node(self, name: str, value: Any) -> bool:
+        """Return whether a value lists a variable for several nodes, as in `{"term": {"s1": 2}}`."""
         if not (isinstance(value, dict) and value and value.keys() <= self._nodes.keys()):
             return False
         if not (name in self._variables or name in self._properties) or hasattr(type(self._model), name):

@@ -209,7 +209,7 @@ class EventReader:
             return None
         if isinstance(args, Mapping):
             args = list(args.values())
-        names = [reading.node, *(args if isinstance(args, list | tuple) else [args])]
+        names = [reading.node, *args] if isinstance(args, list | tuple) else [reading.node, args]
         if isinstance(reading.receives, Mapping):
             names.append(reading.receives.get("dst"))
         if label := _LABEL_ARGUMENT.match(action):

@@ -170,9 +170,12 @@ class ItfMapping:
         self._model, self._steps, self._default = interpreter.context.model, interpreter.steps, default
         self._nodes, layout = interpreter.variables.nodes, self._model.layout
         self._budgets = {place.name for place in layout.budgets.values()}
-        self._of_model = [*variables_of(type(self._model)), *(["partition"] if layout.partition else [])]
+        self._of_model = list(variables_of(type(self._model)))
+        if layout.partition:
+            self._of_model.append("partition")
         self._of_nodes = list({name: None for node in layout.nodes for name in variables_of(type(node))})
-        self._of_nodes += ["up"] if layout.up else []
+        if layout.up:
+            self._of_nodes.append("up")
         self._first_paths: set[str] = set()
 
     def __call__(self, state: ItfState) -> Reading | Start | list[Reading]:

@@ -82,8 +82,10 @@ class Log(RecordReader):
         """Look for JSON after a long banner, unless the mapping has a use for the banner's text."""
         if self._options.format == "json":
             return self._parse_json_lines(enumerate(lines, 1))
+        if guess != "text":
+            return super()._parse_other_lines(lines, guess)
         banner: list[str] = []
-        for line in islice(lines, _MAX_BANNER_LINES) if guess == "text" else ():
+        for line in islice(lines, _MAX_BANNER_LINES):
             banner.append(line)
             if not line.isspace() and self._wants_plain_lines(line):
                 break
@@ -100,12 +102,17 @@ class Log(RecordReader):
         return LineRecord(record, prefix=prefix, text=line.strip())
 
     def _parse_json_lines(self, lines: Iterable[tuple[int, str]]) -> Iterator[Record]:
-        """A mapping of objects that have a field `text` of their own does not mean lines by it."""
+        """Parse JSON lines, after a look at the first object.
+
+        A mapping that reads the field `text` also gets the lines without JSON. But if the objects have a
+        field of that name, the mapping means that field, and such lines are left out.
+        """
         start: list[tuple[int, str]] = []
         for number, line in islice(lines := iter(lines), _MAX_BANNER_LINES):
             start.append((number, line))
             if "{" in line and (first := parse_json_object(line.encode())):
-                self._keeps_plain_lines = False if "text" in first else self._keeps_plain_lines
+                if "text" in first:
+                    self._keeps_plain_lines = False
                 break
         return super()._parse_json_lines(chain(start, lines))
 

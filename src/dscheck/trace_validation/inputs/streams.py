@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby, takewhile
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from dscheck.trace_validation.inputs.events import Event, EventReader, locate_error
@@ -70,8 +71,9 @@ def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> 
         chains = [one for events in loaded for one in _sort_by_time(events)]
     if until is not None:
         last = next((event for event in reversed(loaded[0]) if event.where.line <= until), None)
-        home = next((events for events in chains if last in events), [])
-        chains = [home[: home.index(last) + 1] if last else [], *(one for one in chains if one is not home)]
+        its_chain = next((events for events in chains if last in events), [])
+        up_to_last = its_chain[: its_chain.index(last) + 1] if last else []
+        chains = [up_to_last, *(events for events in chains if events is not its_chain)]
     return [Stream(events) for events in chains], has_clocks
 
 
@@ -124,10 +126,11 @@ def _sort_by_time(events: Sequence[Event]) -> list[list[Event]]:
         if index and get_time(event) < get_time(events[index - 1]):
             section += 1
         numbered.append((get_time(event), section, event))
-    numbered.sort(key=lambda item: item[:2])
+    by_time, by_section = itemgetter(0), itemgetter(1)
+    numbered.sort(key=by_time)  # stable, so the sections stay in order
     chains: list[list[Event]] = [[]]
-    for _, simultaneous in groupby(numbered, lambda item: item[0]):
-        for index, (_, items) in enumerate(groupby(simultaneous, lambda item: item[1])):
+    for _, simultaneous in groupby(numbered, by_time):
+        for index, (_, items) in enumerate(groupby(simultaneous, by_section)):
             if index == len(chains):
                 chains.append([])
             chains[index] += (event for _, _, event in items)

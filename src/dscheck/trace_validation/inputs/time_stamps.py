@@ -70,11 +70,12 @@ def get_first(record: Any, paths: str) -> Any:
 
 def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
     """Yield the paths of a record's fields that are no objects themselves."""
-    for name, value in record.items() if isinstance(record, Mapping) and depth else ():
-        if isinstance(value, Mapping) and not _is_protobuf_time(value):
-            yield from (f"{name}.{path}" for path in iter_paths(value, depth - 1))
-        else:
-            yield str(name)
+    if isinstance(record, Mapping) and depth:
+        for name, value in record.items():
+            if isinstance(value, Mapping) and not _is_protobuf_time(value):
+                yield from (f"{name}.{path}" for path in iter_paths(value, depth - 1))
+            else:
+                yield str(name)
     if type(record) is LineRecord:
         yield from record.extras
 
@@ -82,7 +83,7 @@ def iter_paths(record: Any, depth: int = _MAX_DEPTH) -> Iterator[str]:
 def read_time(value: Any) -> Time | None:
     """Return the time in a number, a date, or a text that begins with a date; None if there is none."""
     if type(value) in (int, float):
-        return value if value == value else None
+        return value if value == value else None  # NaN is no time
     with suppress(ValueError, ArithmeticError):
         return parse_time(value, None)
     with suppress(ValueError, TypeError, ArithmeticError):
@@ -155,8 +156,12 @@ def have_different_units(first: Time, second: Time) -> bool:
     return any(isclose(smaller * 1000**power, larger, rel_tol=0.01) for power in (1, 2, 3))
 
 
+def _get_last_name(path: str) -> str:
+    return path.rpartition(".")[2]
+
+
 def _list_words(path: str) -> set[str]:
-    return {word.lower() for word in _WORD.findall(path.rpartition(".")[2])}
+    return {word.lower() for word in _WORD.findall(_get_last_name(path))}
 
 
 def is_time_stamp(path: str, value: Any) -> bool:
@@ -179,7 +184,7 @@ def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str])
         return ""
     paths = dict.fromkeys(chain.from_iterable(map(iter_paths, samples[0])))
     for path in sorted(paths, key=lambda path: not _has_time_name(path)):
-        if path.rpartition(".")[2] in excluded:
+        if _get_last_name(path) in excluded:
             continue
         values = [[get_path(record, path) for record in records] for records in samples]
         times = [[time for time in map(read_time, one) if time is not None] for one in values]
@@ -217,9 +222,8 @@ class Descents:
     def find(cls, record: Any, excluded: Collection[str]) -> Descents | None:
         """Start with a log's first record; return None if it has no time stamp."""
         for path in iter_paths(record):
-            if path.rpartition(".")[2] not in excluded and is_time_stamp(
-                path, value := get_path(record, path)
-            ):
+            value = get_path(record, path)
+            if _get_last_name(path) not in excluded and is_time_stamp(path, value):
                 return cls(path, value)
         return None
 
@@ -234,7 +238,7 @@ class Descents:
 
 
 def _has_time_name(path: str) -> bool:
-    return path.rpartition(".")[2].lstrip("@_").lower() in _TIME_WORDS
+    return _get_last_name(path).lstrip("@_").lower() in _TIME_WORDS
 
 
 def _mostly_rise(times_by_log: Sequence[Sequence[Time]]) -> bool:

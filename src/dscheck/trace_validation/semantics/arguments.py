@@ -48,7 +48,8 @@ class Parameter:
         if self._members is None:
             return self._convert(step, logged)
         if logged is ...:
-            return self._members if not self._members[sys.maxsize - 1 :] else self._convert(step, logged)
+            is_huge = bool(self._members[sys.maxsize - 1 :])  # `len` of such a range overflows
+            return self._convert(step, logged) if is_huge else self._members
         if isinstance(self._members, range) and not callable(logged):
             return _read_value(self._members, logged, self._layout)
         if type(logged) not in ATOMS:

@@ -1,4 +1,8 @@
-"""Direct execution of a model's methods on one state. Along a log, footprints would not repeat."""
+"""Direct execution of a model's methods on one state.
+
+A search records footprints because it can reuse them in many states. Along a log, values such as counters
+keep growing, so a footprint would hardly ever apply again.
+"""
 
 from __future__ import annotations
 
@@ -51,9 +55,9 @@ class Context(NamedTuple):
             if place.within is None:
                 cells[place] = layout.default(place)
             else:
-                cells[place.within] = cells.get(place.within, frozenset()) | {
-                    *[place] * layout.default(place)
-                }
+                cells.setdefault(place.within, frozenset())
+                if layout.default(place):
+                    cells[place.within] |= {place}
         cells |= {collection: frozenset() for collection in layout.collections if collection not in cells}
         cells |= {one.place: one.monitor.start for one in monitored}
         return cls(model, Base(cells), Network(model), monitored, list(cells))

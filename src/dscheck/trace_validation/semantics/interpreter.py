@@ -100,8 +100,10 @@ class Interpreter:
         """Set when a receipt finds no message."""
         self.had_open_receipt = False
         """Set when a receipt leaves fields of its message open."""
-        self.defers_repeats = self.has_deferred_repeats = False
-        """Whether a receipt that fits a message in flight and old ones omits the old, and whether one has."""
+        self.defers_repeats = False
+        """If true, a receipt that fits a message in flight is not also tried as a duplicate of an old one."""
+        self.has_deferred_repeats = False
+        """Set when such a duplicate was left untried."""
         self.omitted_entries: dict[str, Location] = {}
         """The tables that the log showed without an entry that had changed, and where it first did."""
         self.where = Location("", 0)
@@ -329,9 +331,10 @@ class Interpreter:
             liberties = add_liberty(liberties, Liberty.DUPLICATED_MESSAGES, type(step.args[-1]).__name__)
         elif run.skipped:
             liberties = add_liberty(liberties, Liberty.SKIPPED_MESSAGES, count=run.skipped)
-        for message in run.sent if self._counts_copies else ():
-            if network.count(run, network.intern(message)) > 1:
-                liberties = add_liberty(liberties, Liberty.UNMERGED_MESSAGES, type(message).__name__)
+        if self._counts_copies:
+            for message in run.sent:
+                if network.count(run, network.intern(message)) > 1:
+                    liberties = add_liberty(liberties, Liberty.UNMERGED_MESSAGES, type(message).__name__)
         return liberties
 
     def _execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
@@ -449,11 +452,12 @@ class Interpreter:
                 self.touched.add(accessor.owner)
             if (actual := accessor.read(delta)) is not logged and not matches(actual, logged):
                 if self.mismatches is not None:
-                    when = f"after {cause[1].label()}, " if cause else ""
+                    shown, when, details = state, "", tuple[str, ...]()
+                    if cause:
+                        shown, step, run = cause
+                        when, details = f"after {step.label()}, ", describe_reads(step, run)
                     text = explain_fact(accessor, actual, logged, when)
-                    details = describe_reads(*cause[1:]) if cause else ()
-                    mismatch = Mismatch(stage, text, details, accessor.cells, matched=matched)
-                    self._reject(cause[0] if cause else state, mismatch)
+                    self._reject(shown, Mismatch(stage, text, details, accessor.cells, matched=matched))
                 return False
             if type(actual) is dict and isinstance(logged, Mapping) and len(logged) < len(actual):
                 self._note_partial_table(state, accessor, actual, logged)

@@ -56,7 +56,9 @@ class Invariants:
                 affected |= readers
         if affected and (violated := self._check_state(sorted(affected), after)):
             return violated
-        for instance in self._of_steps if before is not None else ():
+        if before is None:
+            return None
+        for instance in self._of_steps:
             with running(Inspection(self._context, after, instance.name, before)) as run:
                 if not instance.perform(cast(Any, run)):
                     return instance
@@ -67,7 +69,8 @@ class Invariants:
         with running(run):
             for index in indexes:
                 instance = self._of_states[index]
-                run.property, run.reads = instance.name, (reads := set[Any]())
+                reads: set[Cell] = set()
+                run.property, run.reads = instance.name, reads
                 holds = instance.perform(cast(Any, run))
                 for cell in reads:
                     self._readers[cell].add(index)
@@ -86,7 +89,12 @@ class Invariants:
 
 
 class _MemoizedProperty(property):
-    """Replaces a property in its class. It behaves the same in every other run than that of an invariant."""
+    """Replaces a Python property in its class, and memoizes the sets that it computes for invariants.
+
+    An invariant with `for x in a.prefixes for y in b.prefixes` builds a set many times. That is cheap in the
+    small states of a search, but not after a long log. So a result is reused until a variable that it read
+    changes.
+    """
 
     def __init__(self, cls: type, name: str) -> None:
         self._cls, self._name, self._original = cls, name, vars(cls)[name]

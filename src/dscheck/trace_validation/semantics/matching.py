@@ -77,11 +77,14 @@ def _matches_text(actual: Any, text: str) -> bool:
 
 def _matches_set_text(members: frozenset[Any], text: str) -> bool:
     """Compare a set with its text in a trace, whose order depends on the set's declaration."""
-    remaining, rest = sorted(map(format_value, members), key=len, reverse=True), f"{text[1:-1]}, "
+    if not (text.startswith("{") and text.endswith("}")):
+        return False
+    remaining = sorted(map(format_value, members), key=len, reverse=True)
+    rest = f"{text[1:-1]}, "
     while first := next((member for member in remaining if rest.startswith(f"{member}, ")), None):
         remaining.remove(first)
-        rest = rest[len(first) + 2 :]
-    return text[:1] + text[-1:] == "{}" and not remaining and rest == ("" if members else ", ")
+        rest = rest.removeprefix(f"{first}, ")
+    return not remaining and rest == ("" if members else ", ")
 
 
 def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:

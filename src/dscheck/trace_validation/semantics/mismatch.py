@@ -86,14 +86,20 @@ def describe_reads(step: Instance, run: Execution, only: Iterable[Cell] = ()) ->
 def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mismatch:
     """Describe a failed guard or choice. Call this while `run` is still the current run."""
     if isinstance(disabled, NoSuchOption):
-        choice = f"{disabled.name} = " * bool(disabled.name) + describe(disabled.logged)
+        choice = describe(disabled.logged)
+        if disabled.name:
+            choice = f"{disabled.name} = {choice}"
         options = disabled.options
         listed = _join_some(map(describe, islice(options, _MAX_LISTED + 1)), _MAX_LISTED) or "none"
         if type(options) is range and len(options) > _MAX_LISTED:
             listed = f"{options[0]} to {options[-1]}"
         text = f"{step.label()} cannot choose {choice}; its options are {listed}"
         return Mismatch(Stage.CHOICE, text, describe_reads(step, run), matched=len(run.picks))
-    frames = [pair for pair in walk_tb(disabled.__traceback__) if not is_dscheck(pair[0].f_code.co_filename)]
+    frames = [
+        (frame, line)
+        for frame, line in walk_tb(disabled.__traceback__)
+        if not is_dscheck(frame.f_code.co_filename)
+    ]
     if not frames:
         return Mismatch(Stage.GUARD, f"{step.label()} is not enabled", describe_reads(step, run))
     frame, line = frames[-1]
@@ -149,4 +155,6 @@ def explain_missing_message(pattern: Mapping[str, Any], others: Sequence[Message
 
 def _join_some(texts: Iterable[str], limit: int) -> str:
     listed = list(texts)
-    return ", ".join(listed[:limit]) + ", ..." * (len(listed) > limit)
+    if len(listed) > limit:
+        listed[limit:] = ["..."]
+    return ", ".join(listed)

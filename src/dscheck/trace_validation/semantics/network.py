@@ -184,14 +184,17 @@ class Network:
         """
         held = store.get(envelope)
         if not self.kind.is_ordered:
-            return [0] if held >= _COPY else [None] if held and not is_exact else []
+            if held >= _COPY:
+                return [0]
+            return [None] if held and not is_exact else []
         queue = store.get(envelope.channel) or ()
         reachable = queue if self.may_lose and not is_exact and held >= _COPY else queue[:1]
-        is_repeatable = not is_exact and store.get(envelope.last_delivered) is envelope
-        return [
-            *[index for index, one in enumerate(reachable) if one is envelope][:1],
-            *[None] * is_repeatable,
-        ]
+        positions: list[int | None] = []
+        if envelope in reachable:
+            positions.append(reachable.index(envelope))
+        if not is_exact and store.get(envelope.last_delivered) is envelope:
+            positions.append(None)
+        return positions
 
     def find(self, classes: Iterable[type[Message]], pattern: Mapping[str, Any]) -> Iterator[Envelope]:
         """Yield the known messages of these classes that match, whether in flight or not, newest first."""

@@ -27,7 +27,11 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.semantics.network import Envelope
 
 _BUDGETS: Final = {
-    **{fault: fault for fault in ("crash", "restart", "lose", "duplicate", "partition")},
+    "crash": "crash",
+    "restart": "restart",
+    "lose": "lose",
+    "duplicate": "duplicate",
+    "partition": "partition",
     "heal": "partition",
 }
 """The budget that a model must declare for each fault."""
@@ -217,7 +221,7 @@ class Steps:
             text = printed[index] if index < len(printed) else None
             values = parameter.find(name, logged, text)
             if not values and parameter.has_only_nodes and logged is not ...:
-                self._variables.get_node(logged)
+                self._variables.get_node(logged)  # raises LogError if there is no such node
             if not values:
                 return []
             ranges.append(values)
@@ -233,7 +237,8 @@ class Steps:
         """Return the known arguments by position, with `...` for the others."""
         parameters = self.list_parameters(name)
         if isinstance(args, Mapping):
-            for unknown in args.keys() - parameters:
+            if unknown_names := args.keys() - parameters:
+                unknown = min(unknown_names, key=str)
                 raise LogError(
                     f"{name} has no parameter {quote(unknown)}. {suggest(str(unknown), parameters)}"
                 )
@@ -262,7 +267,7 @@ class Steps:
             classes = self._patterns[signature_] = self._find_classes(pattern)
         for end in ("src", "dst"):
             if type(pattern.get(end)) in (str, int):
-                self._variables.get_node(pattern[end])
+                self._variables.get_node(pattern[end])  # raises LogError if there is no such node
         return classes
 
     def _find_classes(self, pattern: Mapping[str, Any]) -> list[type[Message]]:
