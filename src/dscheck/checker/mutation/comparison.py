@@ -18,14 +18,17 @@ from dscheck.checker.rules.monitors.monitor import MonitorState
 from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.result import Result
 from dscheck.checker.traces.from_engine import build_trace, count_messages, diff_variables, format_variables
 from dscheck.checker.traces.trace import Trace
 
+StateKey = tuple[int, ...]
+"""A state as the sorted numbers of its cells, without default values."""
 _Step = tuple[int, list[int], int]
 """(tree, picks, index of the target)."""
 _MAX_LISTED_STATES: Final = 100_000
-"""In a larger mutant that has a new run to show, no lost state is looked for: that needs all its states."""
+"""Finding a lost state takes a list of all the mutant's states. Above this, a new run is evidence enough."""
 
 
 @dataclass(frozen=True)
@@ -44,6 +47,17 @@ class Difference:
     """A shortest run to a state that the mutant lacks or, without one, a shortest run that it lacks."""
     lost_state: tuple[str, ...] = ()
     """Statements about that state that are not all true in any state of the mutant."""
+
+
+class Cell(NamedTuple):
+    """One value of one part of the state, in the terms of the model."""
+
+    part: Hashable
+    """Identifies the variable, set member, message, channel, monitor or view, in all searches."""
+    text: str
+    """The statement that the part has this value; empty for a monitor or a view."""
+    default_text: str
+    """The statement that it has its default value."""
 
 
 class Graph:
@@ -79,7 +93,7 @@ class Graph:
         seen = {index for index, _, _ in queue}
         trace, contrast, missing = None, "", None
         while queue and not (trace and missing):
-            here, there, depth = queue.popleft()
+            here, there, depth = queue.popleft()  # the indices of one state in this graph and in the other
             mine = self._expand(here)
             if mine is None or depth == self._result.request.depth:
                 continue
@@ -89,13 +103,16 @@ class Graph:
                     missing = next(((here, mine[target]) for target in mine if target not in theirs), None)
                 new = [step for target, step in theirs.items() if target not in mine]
                 if new and trace is None:
-                    trace, state = other._build_trace(there, new[0]), other._find_successor(there, new[0])
+                    tree, _, _ = step = new[0]
+                    trace, state = other._build_trace(there, step), other._find_successor(there, step)
                     with unmutated():
-                        contrast = self._contrast(here, other, new[0][0], state)
+                        contrast = self._contrast(here, other, tree, state)
             for target, (_, _, index) in theirs.items():
-                if target in mine and mine[target][2] not in seen:
-                    seen.add(mine[target][2])
-                    queue.append((mine[target][2], index, depth + 1))
+                if target in mine:
+                    _, _, own_index = mine[target]
+                    if own_index not in seen:
+                        seen.add(own_index)
+                        queue.append((own_index, index, depth + 1))
         difference = Difference(trace is not None, missing is not None, trace, contrast)
         if missing is None or "depth" in (self._result.stop, mutant.stop):
             return difference
@@ -107,8 +124,9 @@ class Graph:
         with unmutated():
             if lost is None:
                 return difference if trace else replace(difference, lost_trace=self._build_trace(*missing))
-            run = build_trace(self._system, self._search.path(lost[1]))
-        statements = distinguish(lost[0], kept, self._named_cells) or self._describe_changes(lost[1])
+            lost_key, lost_index = lost
+            run = build_trace(self._system, self._search.path(lost_index))
+        statements = distinguish(lost_key, kept, self._named_cells) or self._describe_changes(lost_index)
         return replace(difference, lost_trace=run, lost_state=statements)
 
     def _list_starts(self) -> list[int]:
@@ -138,7 +156,9 @@ class Graph:
 
     def _describe_changes(self, index: int) -> tuple[str, ...]:
         """Describe a state that only a monitor or a view distinguishes, by its differences from the start."""
-        changes = diff_variables(self._system, self._search.path(index)[0][2], self._search.state(index))
+        changes = diff_variables(
+            self._system, state_at(self._search.path(index), 0), self._search.state(index)
+        )
         hidden = ["with the operations of this run"] if self._monitors else []
         return (*(f"{change.variable} is {change.after}" for change in changes), *hidden)
 
@@ -153,7 +173,8 @@ class Graph:
         return successors
 
     def _name_state(self, source: int, step: _Step) -> StateKey:
-        state = self._search.state(step[2])
+        _, _, target = step
+        state = self._search.state(target)
         cells: Sequence[tuple[int, int]] = list(compress(enumerate(state), state))
         numbers = []
         if self._quotient is not None:
@@ -166,11 +187,12 @@ class Graph:
 
     def _name_cell(self, cell: tuple[int, int], source: int, step: _Step) -> int:
         """Return the number that both graphs have for a (slot, value number) pair."""
-        if cell[0] in self._monitors:
-            monitor = Cell(self._monitors[cell[0]], "", "")
+        slot_number, value_number = cell
+        if slot_number in self._monitors:
+            monitor = Cell(self._monitors[slot_number], "", "")
             return self._number_cell(monitor, self._translate(cell, source, step).number)
-        slot = self._slots[cell[0]]
-        place, value = slot.place, slot.values[cell[1]]
+        slot = self._slots[slot_number]
+        place, value = slot.place, slot.values[value_number]
         is_network = self._system.encoding.network.has(place)
         texts = (describe_value(place, shown, is_network=is_network) for shown in (value, slot.values[0]))
         content = tuple(value) if isinstance(value, Queue) else value  # each search has its queues
@@ -192,7 +214,8 @@ class Graph:
             return monitored.monitor.values[number]
         before = self._search.state(source)
         state = self._counterparts[slot, before[slot]] if before[slot] else monitored.monitor.start
-        for event in self._system.run(step[0], observe_state(before), step[1]).run.recorded:
+        tree, picks, _ = step
+        for event in self._system.run(tree, observe_state(before), picks).run.recorded:
             state = monitored.monitor.after(state, event) if monitored.covers(event) else state
         self._counterparts[cell] = state
         return state
@@ -216,10 +239,8 @@ class Graph:
         for tree, picks, target in self._search.successors(source):
             if self._system.instances[tree].label() == label:
                 own = self._find_successor(source, (tree, picks, target))
-                own_values, own_messages = (
-                    format_variables(self._system, own),
-                    count_messages(self._system, own),
-                )
+                own_values = format_variables(self._system, own)
+                own_messages = count_messages(self._system, own)
                 expected = dict.fromkeys(values, "{}") | own_values  # an open set that never had a member
                 changed = [name for name in expected if values.get(name, "{}") != expected[name]]
                 differences.append(
@@ -235,29 +256,17 @@ class Graph:
         return f"then {'; '.join(nearest)}"
 
     def _build_trace(self, source: int, step: _Step) -> Trace:
-        last = step[0], step[1], self._find_successor(source, step)
+        tree, picks, _ = step
+        last = tree, picks, self._find_successor(source, step)
         return build_trace(self._system, [*self._search.path(source), last])
 
     def _find_successor(self, source: int, step: _Step) -> list[int]:
         """Return the state after a step. Under a @view, the step's target only represents it."""
+        tree, picks, target = step
         if self._quotient is None:
-            return self._search.state(step[2])
-        return self._system.apply_step(step[0], self._search.state(source), step[1])[0]
-
-
-StateKey = tuple[int, ...]
-"""A state as the sorted numbers of its cells, without default values."""
-
-
-class Cell(NamedTuple):
-    """One value of one part of the state, in the terms of the model."""
-
-    part: Hashable
-    """Identifies the variable, set member, message, channel, monitor or view, in all searches."""
-    text: str
-    """The statement that the part has this value; empty for a monitor or a view."""
-    default_text: str
-    """The statement that it has its default value."""
+            return self._search.state(target)
+        after, _ = self._system.apply_step(tree, self._search.state(source), picks)
+        return after
 
 
 class _Statement(NamedTuple):

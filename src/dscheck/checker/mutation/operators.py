@@ -164,11 +164,11 @@ def _change_comparison(node: ast.Compare) -> Iterator[Edit]:
                 yield _replace(operator, node, ast.Compare(node.left, ops, node.comparators))
     match node:
         case ast.Compare(left=left, ops=[op], comparators=[right]):
-            counts = [_called_name(side) in ("len", "sum") for side in (left, right)]
+            is_left_count, is_right_count = (_called_name(side) in ("len", "sum") for side in (left, right))
             # the same bound, relaxed by one; for `<` and `>` that is the change of the boundary above
-            if isinstance(op, ast.GtE) or (isinstance(op, ast.Eq) and counts[0]):
+            if isinstance(op, ast.GtE) or (isinstance(op, ast.Eq) and is_left_count):
                 yield _shift_right_side(node, -1)
-            elif isinstance(op, ast.LtE) or (isinstance(op, ast.Eq) and counts[1]):
+            elif isinstance(op, ast.LtE) or (isinstance(op, ast.Eq) and is_right_count):
                 yield _shift_right_side(node, 1)
 
 

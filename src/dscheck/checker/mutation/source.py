@@ -44,10 +44,11 @@ class SourceFile:
         self._comment_lines: set[int] = set()
         for token in tokenize.generate_tokens(io.StringIO(self.text).readline):
             if token.type == tokenize.COMMENT:
+                line, _ = token.start
                 if found := _ACCEPTANCE.search(token.string):
-                    self.reasons[token.start[0]] = found[1].strip()
+                    self.reasons[line] = found[1].strip()
                 if token.line.lstrip().startswith("#"):
-                    self._comment_lines.add(token.start[0])
+                    self._comment_lines.add(line)
 
     def _changed_error(self) -> DscheckError:
         return DscheckError(f"{self.name} has changed since it was imported: import it again")
@@ -66,7 +67,7 @@ class SourceFile:
             for node in self._parents
             if isinstance(node, Function)
             and getattr(node, "name", "<lambda>") == code.co_name
-            and [*getattr(node, "decorator_list", ()), node][0].lineno == code.co_firstlineno
+            and _get_first_line(node) == code.co_firstlineno
         ]
         return found[0] if len(found) == 1 else None
 
@@ -140,6 +141,13 @@ class SourceFile:
             yield
         finally:
             _substitute(self._parents[node], choice, node)
+
+
+def _get_first_line(function: Function) -> int:
+    """Return the line at which the code of a function begins: that of its first decorator, if it has one."""
+    if isinstance(function, ast.FunctionDef) and function.decorator_list:
+        return function.decorator_list[0].lineno
+    return function.lineno
 
 
 def _may_be_endless(loop: ast.For | ast.comprehension) -> bool:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -34,7 +35,6 @@ _MIN_SECONDS: Final = 120
 """The default time limit is only a backstop, for a step that hangs outside the user's loops."""
 _MAX_COMPARED_STATES: Final = 2_000_000
 """The comparison keeps about a kilobyte for each state of the original."""
-_Build = Callable[..., Mutant]
 
 
 class Task(NamedTuple):
@@ -69,27 +69,27 @@ class Trial:
         Return None if the mutation does not apply to its values, or the task's properties do not catch it.
         """
         patch = self.patches[task.key]
-        build = partial(Mutant, mutation=patch.mutation)
+        mutant = Mutant(mutation=patch.mutation, status="undecided", explanation="")
         if patch.variable is not None and not can_happen(self.model.layout, "crash"):
             explanation = f"no crash happens at this size: {self._suggest_crash()}"
-            return build(status="survived", explanation=explanation, more=False, fewer=False)
+            return replace(mutant, status="survived", explanation=explanation, more=False, fewer=False)
         with self.mutations.apply(patch, self._max_iterations) as switch:
             try:
                 result = self._search(task, workers=workers, memory=self.options["memory"] or memory)
             except NotApplicable:
                 return None
             except EndlessLoop as error:
-                return build(status="loops", explanation=str(error))
+                return replace(mutant, status="loops", explanation=str(error))
             except Exception as error:  # such as from a specification that gets an unexpected value
                 if not isinstance(error, ModelError) and is_dscheck(frames_of(error)[0].filename):
                     raise
-                return build(status="raises", explanation=f"the model becomes invalid: {error}")
+                return replace(mutant, status="raises", explanation=f"the model becomes invalid: {error}")
             if result.finding is not None:
-                return self._classify_finding(build, result)
+                return self._classify_finding(mutant, result)
             if task.properties is not None:
                 return None
             is_reached = switch.was_reached or patch.variable is not None
-            return self._classify_uncaught(partial(build, states=result.states), patch, result, is_reached)
+            return self._classify_uncaught(replace(mutant, states=result.states), patch, result, is_reached)
 
     def _search(self, task: Task, **resources: Any) -> Result:
         limits = {"states": self.max_states, "time": self._seconds, "audit": "none", "layers": None}
@@ -108,35 +108,37 @@ class Trial:
             except NotSymmetric:  # the mutation has broken the symmetry
                 return explore(self.model, **{**options, "symmetry": "off"})
 
-    def _classify_finding(self, build: _Build, result: Result) -> Mutant:
+    def _classify_finding(self, mutant: Mutant, result: Result) -> Mutant:
         finding = result.finding
         assert finding is not None
         steps = None if result.trace is None else len(result.trace.steps)
         after = "" if steps is None else f" after {plural(steps, 'step')}"
         if finding.kind == "fault":
             error = finding.failure.error if finding.failure else "an exception"
-            return build(status="raises", explanation=f"{finding.name} raises {error}{after}", steps=steps)
+            return replace(
+                mutant, status="raises", explanation=f"{finding.name} raises {error}{after}", steps=steps
+            )
         name = finding.name
         if finding.kind == "sometimes":
             name = next((goal for goal in result.unreached if goal not in self.original.unreached), "")
             if not name:
                 explanation = f"{finding.name} is never reached, nor is it in the original within --depth"
-                return build(status="undecided", explanation=explanation, states=result.states)
+                return replace(mutant, status="undecided", explanation=explanation, states=result.states)
         texts = {"sometimes": f"{name} is never reached", "deadlock": f"a deadlock{after}"}
         explanation = texts.get(finding.kind, f"{name} fails{after}")
-        return build(status="caught", explanation=explanation, caught_by=name, steps=steps)
+        return replace(mutant, status="caught", explanation=explanation, caught_by=name, steps=steps)
 
-    def _classify_uncaught(self, build: _Build, patch: Patch, result: Result, is_reached: bool) -> Mutant:
+    def _classify_uncaught(self, mutant: Mutant, patch: Patch, result: Result, is_reached: bool) -> Mutant:
         is_only_vacuous = result.is_vacuous and result.is_finished and not result.undecided
         if result.verdict is not Verdict.HOLDS and not is_only_vacuous:
-            return build(status="undecided", explanation=self._explain_undecided(result))
+            return replace(mutant, status="undecided", explanation=self._explain_undecided(result))
         if not is_reached and result.stop == "exhausted":
             explanation = "no step runs this code at this size"
-            return build(status="unchanged", explanation=explanation, more=False, fewer=False)
+            return replace(mutant, status="unchanged", explanation=explanation, more=False, fewer=False)
         if self._graph is None or result.graph is None:
-            return self._classify_by_count(build, result)
+            return self._classify_by_count(mutant, result)
         difference = self._graph.compare(result, partial(self.mutations.suspend, patch))
-        return self._classify_difference(build, result, difference)
+        return self._classify_difference(mutant, result, difference)
 
     def _suggest_crash(self) -> str:
         names = [name for name, param in self.model.parameters().items() if param.fault == "crash"]
@@ -155,41 +157,52 @@ class Trial:
             return f"no property fails in the first {self.max_states:,} states: {advice}"
         return f"no property fails within the {result.stop} limit: {advice}"
 
-    def _classify_by_count(self, build: _Build, result: Result) -> Mutant:
+    def _classify_by_count(self, mutant: Mutant, result: Result) -> Mutant:
         """Classify a mutant without state graphs, where equal counts prove nothing."""
         extra = result.states - self.original.states
         if "depth" in (result.stop, self.original.stop):
-            return build(
-                status="undecided", explanation=f"no property fails up to depth {result.request.depth}"
+            return replace(
+                mutant,
+                status="undecided",
+                explanation=f"no property fails up to depth {result.request.depth}",
             )
         if not extra:
             explanation = "as many states, no property fails; the runs of such a search cannot be compared"
-            return build(status="undecided", explanation=explanation)
+            return replace(mutant, status="undecided", explanation=explanation)
         difference = Difference(more=extra > 0, fewer=extra < 0)
-        known = {"more" if extra > 0 else "fewer": True}
-        return build(status="survived", explanation=_explain_survivor(difference, extra), **known)
+        # The count shows one kind of difference, and leaves the other unknown.
+        mutant = replace(mutant, more=True) if extra > 0 else replace(mutant, fewer=True)
+        return replace(mutant, status="survived", explanation=_explain_survivor(difference, extra))
 
-    def _classify_difference(self, build: _Build, result: Result, difference: Difference) -> Mutant:
-        build = partial(build, trace=difference.trace, contrast=difference.contrast)
-        build = partial(build, lost_trace=difference.lost_trace, lost_state=difference.lost_state)
+    def _classify_difference(self, mutant: Mutant, result: Result, difference: Difference) -> Mutant:
+        mutant = replace(
+            mutant,
+            trace=difference.trace,
+            contrast=difference.contrast,
+            lost_trace=difference.lost_trace,
+            lost_state=difference.lost_state,
+        )
         is_same = not (difference.more or difference.fewer)
         if result.stop == "depth" or (is_same and self.original.stop == "depth"):
             runs = "the same runs" if is_same else "other runs, but no property fails"
-            return build(
+            return replace(
+                mutant,
                 status="undecided",
                 explanation=f"{runs} up to depth {result.request.depth}",
                 more=difference.more or None,
                 fewer=difference.fewer or None,
             )
-        build = partial(build, more=difference.more, fewer=difference.fewer)
+        mutant = replace(mutant, more=difference.more, fewer=difference.fewer)
         if is_same:
-            return build(status="unchanged", explanation="the same states and transitions at this size")
+            return replace(
+                mutant, status="unchanged", explanation="the same states and transitions at this size"
+            )
         extra = result.states - self.original.states
-        return build(status="survived", explanation=_explain_survivor(difference, extra))
+        return replace(mutant, status="survived", explanation=_explain_survivor(difference, extra))
 
 
 def _explain_survivor(difference: Difference, extra: int) -> str:
-    count = f"{abs(extra):,} {'more' if extra > 0 else 'fewer'} state{'s' * (abs(extra) != 1)}"
+    count = plural(abs(extra), "more state" if extra > 0 else "fewer state")
     if difference.more and difference.fewer:
         return f"other runs ({count if extra else 'as many states'}), no property fails: is one missing?"
     if difference.more:

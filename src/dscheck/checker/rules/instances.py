@@ -61,6 +61,9 @@ SYMMETRY_CHECK = "likeness"
 _MAX_BATCH_SIZE: Final = 16
 """The largest batch of messages; it has 65,535 non-empty subsets."""
 
+GOAL, TRIGGER = 1, 2
+"""The bits of a liveness property's result: its goal holds; the first condition of a @leads_to holds."""
+
 UNFAIR, WEAK, STRONG = range(3)
 """The engine's codes for the fairness of a step."""
 

@@ -10,12 +10,15 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from dscheck._engine import Rules
 from dscheck.checker.notation.introspection import ComparedByIdentity
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import key
+
+if TYPE_CHECKING:
+    from dscheck._engine import Step as EngineStep
 
 State = Sequence[int]
 """The value number of each slot; slots beyond its end hold 0."""
@@ -27,10 +30,29 @@ NOT_VIEWED: Final = ComparedByIdentity()
 _MAX_VIEW_RESULTS: Final = 10_000
 
 
+def trim_state(state: State) -> tuple[int, ...]:
+    """Return a state without the zeros of slots that were allocated later."""
+    end = len(state)
+    while end and not state[end - 1]:
+        end -= 1
+    return tuple(state[:end])
+
+
+def pad_state(state: State, slots: int) -> list[int]:
+    """Extend a state with 0 for each slot that was allocated after it."""
+    return [*state, *[0] * (slots - len(state))]
+
+
+def state_at(path: Sequence[EngineStep], index: int) -> list[int]:
+    """Return the state after a step of a path. Entry 0 is no step, and has the first state."""
+    _tree, _picks, state = path[index]
+    return state
+
+
 def is_same_state(first: State, second: State) -> bool:
     """Return whether two states are equal. Slots that were allocated later are 0 in the shorter one."""
     length = max(len(first), len(second))
-    return [*first, *[0] * (length - len(first))] == [*second, *[0] * (length - len(second))]
+    return pad_state(first, length) == pad_state(second, length)
 
 
 def number_at(state: State, slot: int) -> int:

@@ -19,6 +19,7 @@ from dscheck._engine import Search
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import LEMMAS, MONITORED
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import number_at
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.evidence import build_finding
 from dscheck.checker.traces.from_engine import build_trace
@@ -36,6 +37,12 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Trace
 
 
+Candidate = tuple[System, "list[EngineStep]", "EngineFinding"]
+"""A system, one of its paths from an initial state, and the violation at its end."""
+
+_MAX_MESSAGE_SEARCH_STATES: Final = 2_000
+_MAX_NODE_SEARCH_STATES: Final = 200_000
+"""The total for all searches with fewer nodes."""
 _is_plain: Final = ContextVar("plain counterexamples", default=False)
 
 
@@ -83,24 +90,18 @@ def build_counterexample(
     )
 
 
-Candidate = tuple[System, "list[EngineStep]", "EngineFinding"]
-"""A system, one of its paths from an initial state, and the violation at its end."""
-
-_MAX_MESSAGE_SEARCH_STATES: Final = 2_000
-_MAX_NODE_SEARCH_STATES: Final = 200_000
-"""The total for all searches with fewer nodes."""
-
-
 def minimize_path(system: System, report: Report | SymbolicReport) -> Candidate:
     """Return the counterexample of a breadth-first search, or a simpler one of the same length."""
     assert report.finding is not None
+    kind, _, _ = report.finding
     candidate: Candidate = (system, list(report.trace), report.finding)
-    if report.finding[0] in ("always", "every_step") and len(report.trace) > 1:
+    if kind in ("always", "every_step") and len(report.trace) > 1:
         candidate = _minimize_nodes(candidate, min(report.states, _MAX_NODE_SEARCH_STATES))
-    if report.finding[0] == "always" and len(report.trace) > 1:
+    if kind == "always" and len(report.trace) > 1:
         candidate = _minimize_messages(candidate)
     system, path, engine_finding = candidate
-    if engine_finding[0] in ("always", "fault") and len(path) > 2:
+    kind, _, _ = engine_finding
+    if kind in ("always", "fault") and len(path) > 2:
         path = group_by_node(system, path)
     return system, path, engine_finding
 
@@ -135,10 +136,14 @@ def _minimize_messages(candidate: Candidate) -> Candidate:
     restricted, report, search = _search_restricted(candidate, is_allowed, _MAX_MESSAGE_SEARCH_STATES)
     if report.finding is None:
         return candidate
-    cheapest = _find_cheapest_path(restricted, report, search, restricted.instances[report.finding[1]].name)
-    if cheapest is None or _count_sent(restricted, cheapest[0]) >= _count_sent(system, path):
+    _, violated, _ = report.finding
+    cheapest = _find_cheapest_path(restricted, report, search, restricted.instances[violated].name)
+    if cheapest is None:
         return candidate
-    return restricted, *cheapest
+    new_path, engine_finding = cheapest
+    if _count_sent(restricted, new_path) >= _count_sent(system, path):
+        return candidate
+    return restricted, new_path, engine_finding
 
 
 def _search_restricted(
@@ -159,7 +164,7 @@ def _find_cheapest_path(
     system: System, report: Report, search: Search, name: str
 ) -> tuple[list[EngineStep], EngineFinding] | None:
     """Return the shortest path to a violation of property `name` that sends the fewest messages."""
-    ends = list(accumulate(report.stored))
+    ends = list(accumulate(report.stored))  # BFS level n has the states from begins[n] up to ends[n]
     begins = [0, *ends]
     states = {index: search.state(index) for index in range(ends[-1])}
     costs = dict.fromkeys(range(ends[0]), 0)
@@ -209,9 +214,8 @@ def _count_new_messages(system: System, before: list[int], after: list[int]) -> 
     for place in system.encoding.network.places():
         if slots.has(place):
             number = slots[place].number
-            old = before[number] if number < len(before) else 0
-            new = after[number] if number < len(after) else 0
-            count += new != old and new != 0
+            if number_at(after, number) not in (0, number_at(before, number)):
+                count += 1
     return count
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.explain import MAX_LISTED_VALUES, explain
 from dscheck.checker.traces.finding import Bindings, Failure, Finding, Reason
 from dscheck.checker.traces.from_engine import format_variables
@@ -40,7 +41,7 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
         )
     instance = system.instances[tree]
     if kind == "every_step":
-        return explain_step(system, tree, path[-2][2], state)
+        return explain_step(system, tree, state_at(path, -2), state)
     if kind == "fault":
         raised = system.rerun(tree, state, picks).exception
         return Finding(kind, instance.label(), failure=describe_failure(raised) if raised else None)

@@ -9,7 +9,7 @@ from dscheck.checker.notation.formulas import Atom, Compound, Condition, Formula
 from dscheck.checker.rules.instances import CONDITION
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
-from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.explain import describe_condition, list_condition_values
 from dscheck.checker.traces.finding import Reason
 
@@ -66,12 +66,13 @@ class LassoValues:
         self,
         system: System,
         tree: int,
-        lasso: tuple[Sequence[EngineStep], int],
+        path: Sequence[EngineStep],
+        loop: int,
         is_enabled: Callable[[int, State], bool],
     ) -> None:
-        """`lasso` is a path and the number of steps before its cycle; `is_enabled` takes a tree."""
+        """`loop` is the number of steps before the cycle; `is_enabled` takes a tree."""
         self._system, self._is_enabled = system, is_enabled
-        self._path, loop = lasso
+        self._path = path
         self._conditions = find_condition_trees(system, tree)
         formula = system.instances[tree].formula
         assert formula is not None
@@ -110,7 +111,8 @@ class LassoValues:
             return any(self._is_enabled(tree, state) for tree in find_matching_trees(self._system, atom))
         if position + 1 == len(self._path):
             return False
-        step = self._system.instances[self._path[position + 1][0]]
+        tree, _, _ = self._path[position + 1]
+        step = self._system.instances[tree]
         return atom.pattern.matches(step.kind, step.name, step.args)
 
     def _evaluate_compound(self, formula: Compound) -> list[bool]:
@@ -192,7 +194,7 @@ class LassoValues:
             return Reason(f"{text}: {step} passes its guards, but changes nothing")
         if not isinstance(formula, Condition):
             return Reason(text)
-        with self._system.reading(self._path[position][2]):
+        with self._system.reading(state_at(self._path, position)):
             return Reason(text, list_condition_values(formula.function, value=value))
 
     def _find_idle_step(self, atom: Formula, position: int) -> str:

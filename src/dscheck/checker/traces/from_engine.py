@@ -12,6 +12,7 @@ from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
 from dscheck.checker.notation.values import format_value
+from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.itf_values import (
     EncodedValues,
     encode_fields,
@@ -44,7 +45,7 @@ def build_trace(
         steps.append(
             decoded if needed is None else mark_irrelevant(system, occurrence, decoded, needed[number])
         )
-    return assemble_trace(system, path[0][2], tuple(steps))
+    return assemble_trace(system, state_at(path, 0), tuple(steps))
 
 
 def assemble_trace(system: System, start: State, steps: tuple[Step, ...]) -> Trace:
@@ -101,7 +102,9 @@ def _encode_step(system: System, occurrence: Occurrence, after: State, changed: 
     instance = occurrence.instance
     args = instance.args if instance.delivery is None else (*instance.args[:-1], occurrence.delivered)
     return EncodedValues(
-        encode_variables(item for item in read_variables(system, after).items() if str(item[0]) in changed),
+        encode_variables(
+            (place, value) for place, value in read_variables(system, after).items() if str(place) in changed
+        ),
         encode_messages(occurrence.sent),
         encode_fields(name_arguments(instance.kind, instance.name, instance.source, args)),
         tuple(map(encode_value, occurrence.chosen)),
@@ -170,7 +173,9 @@ def read_variables(system: System, state: State) -> dict[Place | Collection, Any
     for place, value in system.view(state).variables():
         values[place.within or place] = value
         if place.within is not None:
-            members.setdefault(place.within, []).extend([place.key] if value else [])
+            elements = members.setdefault(place.within, [])
+            if value:
+                elements.append(place.key)
     values.update((collection, frozenset(elements)) for collection, elements in members.items())
     return values
 
@@ -184,7 +189,9 @@ def format_variables(system: System, state: State) -> dict[str, str]:
         if place.within is None:
             values[name] = format_value(value)
         else:
-            members.setdefault(name, []).extend([format_value(place.key)] if value else [])
+            members.setdefault(name, [])
+            if value:
+                members[name].append(format_value(place.key))
             values[name] = f"{{{', '.join(members[name])}}}"
     return values
 

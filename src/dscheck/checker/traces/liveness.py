@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Search
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
-from dscheck.checker.rules.instances import STEPS, UNFAIR, WEAK
+from dscheck.checker.rules.instances import GOAL, STEPS, TRIGGER, UNFAIR, WEAK
 from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
-from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.evidence import explain_state, format_arguments
 from dscheck.checker.traces.finding import Finding, Reason
 from dscheck.checker.traces.formulas import LassoValues
@@ -42,8 +42,8 @@ def explain_liveness(system: System, tree: int, path: Sequence[EngineStep], loop
         reasons = tuple(_evaluate_formula(system, tree, path, loop).explain())
         finding = Finding(TEMPORAL, instance.name, format_arguments(instance), reasons)
     else:
-        without_goal = (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & 1)
-        finding = explain_state(system, instance, next(without_goal, cycle[0][2]))
+        without_goal = (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & GOAL)
+        finding = explain_state(system, instance, next(without_goal, state_at(cycle, 0)))
     if len(cycle) == 1:
         finding = replace(finding, reasons=(*finding.reasons, *_describe_last_state(system, path)))
     if system.model.declared(VIEW):
@@ -56,18 +56,18 @@ def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None
     name = name_views(system.model)
     if loop is None:
         yield Reason(f"the states that follow were searched under {name}")
-    elif not is_same_state(cycle[0][2], cycle[-1][2]):
+    elif not is_same_state(state_at(cycle, 0), state_at(cycle, -1)):
         yield Reason(f"the states before and after the loop differ, but are equal under {name}")
 
 
 def _evaluate_formula(system: System, tree: int, path: Sequence[EngineStep], loop: int) -> LassoValues:
     return LassoValues(
-        system, tree, (path, loop), lambda step, state: any(iter_successors(system, step, state))
+        system, tree, path, loop, lambda step, state: any(iter_successors(system, step, state))
     )
 
 
 def evaluate_liveness(system: System, tree: int, state: State) -> int:
-    """Return a bit mask for a state: 1 if the property's goal holds, 2 if its first condition holds."""
+    """Return the result of a liveness property in a state, as a bit mask of GOAL and TRIGGER."""
     return int(system.run(tree, observe_state(state), ()).result)
 
 
@@ -117,7 +117,7 @@ def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], lo
         holds = _evaluate_formula(system, tree, path, loop).holds
         return not holds and _is_fair(system, path[loop:], by_label=True)
     masks = [evaluate_liveness(system, tree, state) for _, _, state in path]
-    has_goal = [bool(mask & 1) for mask in masks]
+    has_goal = [bool(mask & GOAL) for mask in masks]
     match system.instances[tree].kind:
         case "eventually_always":
             is_violated = not all(has_goal[loop:])
@@ -127,14 +127,14 @@ def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], lo
             is_violated = not any(has_goal)
         case _:
             is_violated = any(
-                mask & 2 and not any(has_goal[min(index, loop) :]) for index, mask in enumerate(masks)
+                mask & TRIGGER and not any(has_goal[min(index, loop) :]) for index, mask in enumerate(masks)
             )
     return is_violated and _is_fair(system, path[loop:])
 
 
 def _is_closed(system: System, cycle: Sequence[EngineStep]) -> bool:
     """Return whether a path ends in its first state, or can be repeated up to the model's view."""
-    if is_same_state(cycle[0][2], cycle[-1][2]):
+    if is_same_state(state_at(cycle, 0), state_at(cycle, -1)):
         return True
     return bool(system.model.declared(VIEW)) and ViewReplay(system).repeats(cycle)
 
@@ -143,7 +143,7 @@ def _finds_goal_nearby(system: System, tree: int, state: State) -> bool:
     """Return whether a small search without the view reaches the goal of a property."""
     search = Search(system.rules, system, [list(state)])
     count = sum(search.breadth_first(states=_MAX_UNMERGED_STATES).stored)
-    return any(evaluate_liveness(system, tree, search.state(index)) & 1 for index in range(count))
+    return any(evaluate_liveness(system, tree, search.state(index)) & GOAL for index in range(count))
 
 
 def is_goal_unreachable(system: System, tree: int, state: State) -> bool:
@@ -173,8 +173,8 @@ def _is_fair(system: System, path: Sequence[EngineStep], *, by_label: bool = Fal
     """Return whether a cycle is fair.
 
     It must take each weakly fair step that is always enabled, and each strongly fair step that is ever
-    enabled. Another step with the same effect counts as that step, unless `by_label`: a formula can tell them
-    apart.
+    enabled. Another step with the same effect counts as that step, unless `by_label`: a formula can
+    distinguish them.
     """
     states = [state for _, _, state in path]
     system.add_batch_fairness()

@@ -40,13 +40,13 @@ def explain_operations(finding: Finding, trace: Trace) -> Finding:
     """Add the trace's operations to a finding about them. Other findings are returned unchanged."""
     if finding.kind not in MONITORED:
         return finding
-    on = finding.arguments[0][1] if finding.arguments else ""
+    on = next((value for _, value in finding.arguments), "")  # the object, if the model has several
     operations = _collect_operations(trace.steps, on)
     if not operations:
         return finding
     listed: Bindings = tuple((operation.name, operation.summary) for operation in operations)
     reasons = [Reason(_format_headline(finding.kind, operations, len(trace.steps)), listed)]
-    before = _find_monitor_state(finding, trace)
+    before = _find_monitor_state(f"{finding.name}[{on}]" if on else finding.name, trace)
     if before is not None and finding.kind == "linearizable":
         reasons.append(Reason(f"possible states before step {len(trace.steps)}: {before}"))
     return replace(finding, reasons=tuple(reasons))
@@ -81,8 +81,7 @@ def _collect_operations(steps: Iterable[Step], on: str) -> list[_Operation]:
     return operations
 
 
-def _find_monitor_state(finding: Finding, trace: Trace) -> str | None:
+def _find_monitor_state(place: str, trace: Trace) -> str | None:
     """Return the state of the property's monitor before the last step."""
-    place = finding.name + (f"[{finding.arguments[0][1]}]" if finding.arguments else "")
     changes = trace.steps[-1].changes if trace.steps else ()
     return next((change.before for change in changes if change.variable == place), None)

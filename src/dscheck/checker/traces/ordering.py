@@ -11,7 +11,9 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import is_same_state, state_at
 from dscheck.checker.traces.from_engine import find_actor
+from dscheck.checker.traces.slicing import find_read_slots
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -77,12 +79,11 @@ def _build_move(system: System, before: Sequence[int], step: EngineStep) -> Move
     tree, picks, _ = step
     slots = system.encoding.slots
     footprint = system.run(tree, observe_state(before), picks)
-    observations = [number for number, _ in footprint.path if number >= 0]
     writes, operators = footprint.effects
     return Move(
         step,
         find_actor(system.instances[tree]),
-        {slot for number in observations for slot in slots.observed_slots(number)},
+        find_read_slots(system, footprint.path),
         {slot for slot, _ in writes} | {slots.updated_slot(operator) for operator in operators},
     )
 
@@ -91,21 +92,15 @@ def _reexecute(system: System, path: Sequence[EngineStep], moves: Sequence[Move]
     """Execute the moves in order. Return the original path if they end elsewhere or leave a @bound."""
     new_path = [path[0]]
     for move in moves:
-        if not _is_within_bounds(system, new_path[-1][2]):
+        if not _is_within_bounds(system, state_at(new_path, -1)):
             return list(path)
         tree, picks, _ = move.step
-        state, occurrence = system.apply_step(tree, new_path[-1][2], picks)
+        state, occurrence = system.apply_step(tree, state_at(new_path, -1), picks)
         if not occurrence.enabled or occurrence.exception is not None:
             return list(path)
         new_path.append((tree, list(picks), state))
-    return new_path if new_path[-1][2] == _pad(path[-1][2], len(new_path[-1][2])) else list(path)
+    return new_path if is_same_state(state_at(new_path, -1), state_at(path, -1)) else list(path)
 
 
 def _is_within_bounds(system: System, state: Sequence[int]) -> bool:
-    bounds = [tree for tree, instance in enumerate(system.instances) if instance.kind == "bound"]
-    return all(system.run(tree, observe_state(state), ()).result for tree in bounds)
-
-
-def _pad(state: Sequence[int], slots: int) -> list[int]:
-    """Extend a state with 0 for each slot that was allocated after it."""
-    return [*state, *[0] * (slots - len(state))]
+    return all(system.run(tree, observe_state(state), ()).result for tree in system.trees("bound"))

@@ -156,8 +156,8 @@ def _check_consistent(trace: Trace) -> None:
     """Raise ValueError or KeyError if the parts of a trace do not fit together."""
     if trace.loop is not None and not 0 <= trace.loop <= len(trace.steps):
         raise ValueError(f"the loop starts after step {trace.loop} of {len(trace.steps)}")
-    for name in set(trace.free) - trace.start.keys():
-        raise ValueError(f"the free variable {name} has no initial value")
+    if missing := set(trace.free) - trace.start.keys():
+        raise ValueError(f"the free variable {min(missing)} has no initial value")
     for step in trace.steps:
         if any(pick < 0 for pick in step.picks):
             raise ValueError(f"{step.label} has a negative pick")
@@ -283,7 +283,7 @@ def _select_properties(model: Model, finding: Finding, selected: Collection[str]
         return [declared.name for kind in kinds for declared in model.declared(kind)]
 
     may_raise = finding.kind == "fault"
-    candidates = names(*(PROPERTIES if may_raise else MONITORED))
+    candidates = names(*PROPERTIES) if may_raise else names(*MONITORED)
     properties = [name for name in candidates if selected is None or name in selected]
     if may_raise:
         properties += names(*LEMMAS)

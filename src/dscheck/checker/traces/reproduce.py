@@ -9,6 +9,7 @@ from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.evidence import build_finding, explain_abstract_step, explain_step
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import format_variables
@@ -64,7 +65,7 @@ def _reproduce_initial(system: System, path: Sequence[EngineStep]) -> Violation:
     spec = system.spec
     if spec is None:
         return None
-    abstract = format_variables(spec, system.abstract_state(path[-1][2]))
+    abstract = format_variables(spec, system.abstract_state(state_at(path, -1)))
     if abstract in [format_variables(spec, start) for start in spec.initial]:
         return None
     engine_finding: EngineFinding = ("initial", -1, [])
@@ -84,12 +85,15 @@ def _reproduce_deadlock(system: System, path: Sequence[EngineStep]) -> Violation
 
 def _reproduce_exception(system: System, path: Sequence[EngineStep], finding: Finding) -> Violation:
     _, _, state = path[-1]
-    for tree in system.trees("every_step") if len(path) > 1 else ():
-        current = explain_step(system, tree, path[-2][2], state)
-        if (current.kind, current.name) == (finding.kind, finding.name):
-            return current, ("every_step", tree, [])
+    if len(path) > 1:
+        for tree in system.trees("every_step"):
+            current = explain_step(system, tree, state_at(path, -2), state)
+            if (current.kind, current.name) == (finding.kind, finding.name):
+                return current, ("every_step", tree, [])
     for tree, instance in enumerate(list(system.instances)):
-        for run in system.runs(tree, state) if instance.label() == finding.name else ():
+        if instance.label() != finding.name:
+            continue
+        for run in system.runs(tree, state):
             if run.error is not None:
                 engine_finding: EngineFinding = ("fault", tree, list(run.run.picks))
                 return build_finding(system, path, engine_finding), engine_finding
@@ -104,15 +108,13 @@ def _reproduce_liveness(
     for tree in system.trees(finding.kind):
         if system.instances[tree].name != finding.name or (loop is None and finding.kind == TEMPORAL):
             continue
-        if (
-            is_goal_unreachable(system, tree, path[-1][2])
-            if loop is None
-            else is_violating_lasso(system, tree, path, loop)
-        ):
-            current, engine_finding = (
-                explain_liveness(system, tree, path, loop),
-                (finding.kind, tree, list[int]()),
-            )
+        if loop is None:
+            is_violated = is_goal_unreachable(system, tree, state_at(path, -1))
+        else:
+            is_violated = is_violating_lasso(system, tree, path, loop)
+        if is_violated:
+            engine_finding: EngineFinding = (finding.kind, tree, [])
+            current = explain_liveness(system, tree, path, loop)
             if current.arguments == finding.arguments:
                 return current, engine_finding
             fallback = fallback or (current, engine_finding)
@@ -125,7 +127,7 @@ def _is_violated(system: System, tree: int, path: Sequence[EngineStep]) -> bool:
     if system.instances[tree].step_observations is None:
         run = system.run(tree, observe_state(state), ())
         return run.error is None and not run.result
-    return len(path) > 1 and system.check_step(tree, path[-2][2], state) == (False, None)
+    return len(path) > 1 and system.check_step(tree, state_at(path, -2), state) == (False, None)
 
 
 def _reproduce_safety(system: System, path: Sequence[EngineStep], finding: Finding) -> Violation:
@@ -133,11 +135,8 @@ def _reproduce_safety(system: System, path: Sequence[EngineStep], finding: Findi
     fallback: Violation = None
     for tree in system.trees(finding.kind):
         if system.instances[tree].name == finding.name and _is_violated(system, tree, path):
-            engine_finding: EngineFinding = (
-                "every_step" if finding.kind == "every_step" else "always",
-                tree,
-                [],
-            )
+            kind = "every_step" if finding.kind == "every_step" else "always"
+            engine_finding: EngineFinding = (kind, tree, [])
             current = build_finding(system, path, engine_finding)
             if current.arguments == finding.arguments:
                 return current, engine_finding

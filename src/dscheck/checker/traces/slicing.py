@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import state_at
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
@@ -28,7 +29,7 @@ def compute_slice(
     kind, tree, picks = engine_finding
     if kind not in ("always", "fault"):  # deadlocks and disallowed steps depend on the whole state
         return None
-    needed = _find_read_slots(system, system.run(tree, observe_state(path[-1][2]), picks).path)
+    needed = find_read_slots(system, system.run(tree, observe_state(state_at(path, -1)), picks).path)
     needed_by_step = []
     for (_, _, before), (tree, picks, _) in reversed(list(pairwise(path))):
         needed_by_step.append(needed)
@@ -37,10 +38,10 @@ def compute_slice(
         written = {slot for slot, _ in writes}
         updated = {system.encoding.slots.updated_slot(operator) for operator in operators}
         if not needed.isdisjoint(written | updated):
-            needed = (needed - written) | _find_read_slots(system, footprint.path)
+            needed = (needed - written) | find_read_slots(system, footprint.path)
     return needed_by_step[::-1]
 
 
-def _find_read_slots(system: System, path: Path) -> set[int]:
-    observations = [number for number, _ in path if number >= 0]
+def find_read_slots(system: System, path: Path) -> set[int]:
+    observations = [number for number, _ in path if number >= 0]  # the others are choices
     return {slot for number in observations for slot in system.encoding.slots.observed_slots(number)}

@@ -12,7 +12,7 @@ from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
-from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.rules.slot import State, is_same_state, state_at
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -63,7 +63,7 @@ class ViewReplay:
         fairness, are compared in rounds 2, 4, 8 and so on, and in the last.
         """
         (_, _, start), *steps = cycle
-        state = cycle[-1][2]
+        state = state_at(cycle, -1)
         if self._observe(start) != self._observe(state):
             return False
         expected = [(tree, self._observe(after)) for tree, _, after in steps]
@@ -73,7 +73,7 @@ class ViewReplay:
         for number in range(2, rounds + 1):
             if (taken := self._follow(state, expected)) is None:
                 return False
-            state = taken[-1][2]
+            state = state_at(taken, -1)
             is_last = number == rounds or self._count_items(state) >= max_items
             is_compared = number.bit_count() == 1 or is_last
             if is_compared and [self._count_enabled(after) for _, _, after in taken] != enabled:
@@ -100,12 +100,14 @@ class ViewReplay:
     def _follow(self, state: State, expected: Sequence[tuple[int, Hashable]]) -> list[EngineStep] | None:
         taken = []
         for tree, observed in expected:
-            candidates = self._iter_similar_steps(state, tree)
-            step = next((step for step in candidates if self._observe(step[2]) == observed), None)
-            if step is None:
+            for step in self._iter_similar_steps(state, tree):
+                _, _, after = step
+                if self._observe(after) == observed:
+                    break
+            else:
                 return None
             taken.append(step)
-            state = step[2]
+            state = after
         return taken
 
     def _iter_similar_steps(self, state: State, tree: int) -> Iterator[EngineStep]:

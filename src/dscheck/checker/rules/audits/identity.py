@@ -23,7 +23,7 @@ from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
-from dscheck.checker.rules.slot import Function, State, is_same_state
+from dscheck.checker.rules.slot import Function, State, is_same_state, trim_state
 from dscheck.common.errors import HiddenState
 from dscheck.common.limits import Budget, raise_if_out_of_memory
 
@@ -193,7 +193,7 @@ class IdentityAudit:
             for position, part in enumerate(_list_parts([value])):
                 holders[id(part)].add((place, position))
         aliasing = ((id_ if id_ in self._constants else None, frozenset(at)) for id_, at in holders.items())
-        return _trim(visit.state), frozenset(aliasing)
+        return trim_state(visit.state), frozenset(aliasing)
 
     def _note_constants(self, tree: int, visit: _Visit, run: _ObjectRun) -> None:
         """Repeat a run, and keep the objects that it writes both times and did not take from the state."""
@@ -292,11 +292,3 @@ def _read_fresh(_: Place, value: Any) -> Any:
 
 def _is_same_outcome(first: Any, second: Any) -> bool:
     return is_same_state(first, second) if type(first) is type(second) is list else bool(first == second)
-
-
-def _trim(state: State) -> tuple[int, ...]:
-    """Return a state without the zeros of slots that were allocated later."""
-    end = len(state)
-    while end and not state[end - 1]:
-        end -= 1
-    return tuple(state[:end])

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
-from dscheck.checker.rules.instances import STEPS
+from dscheck.checker.rules.instances import STEPS, TRIGGER
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.common.errors import recording_raised
 from dscheck.common.limits import raise_if_out_of_memory
@@ -136,7 +136,7 @@ class Executor:
                 leaf = 0
             else:
                 leaf = system.encode_result(instance, perform())
-                method.has_trigger |= leaf >= 2  # the first condition of a @leads_to holds
+                method.has_trigger |= leaf >= TRIGGER
             if state.written or state.deferred:
                 self._finish_reading()
                 if state.written:

@@ -31,9 +31,9 @@ _STATES_PER_UNIT: Final = 32
 """The allowance grows by 1 with this many states, for each of the first `_MAX_INSTANCES` instances."""
 _MAX_INSTANCES: Final = 8
 _DIRECT_RUNS_PER_UNIT: Final = 32
-"""It also grows by 1 with this many direct runs. The footprints that this buys are mostly the common ones."""
+"""It also grows by 1 with this many direct runs. Tracked runs then mostly learn the common footprints."""
 _COSTLY_SHARE: Final = 4
-"""A method is costly with a direct run for every this many states."""
+"""A method is costly if it needs more than one direct run per this many states."""
 
 
 @dataclass(eq=False)
@@ -44,7 +44,10 @@ class Method:
     is_eligible: bool
     """Whether it may run directly."""
     needs_observation: bool
-    """Whether it is a predicate or mapping that has read nothing so far. Vacuity is judged by footprints."""
+    """Whether it is a predicate or mapping that has read nothing so far.
+
+    A property whose footprints read nothing is reported as vacuous, so it stays tracked until one does.
+    """
     has_trigger: bool = False
     """For @leads_to: whether its first condition has held in a direct run."""
     trees: list[int] = field(default_factory=list)

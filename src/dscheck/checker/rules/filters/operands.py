@@ -7,6 +7,7 @@ code of the model. It may observe a variable, since a larger footprint is still 
 from __future__ import annotations
 
 import ast
+import re
 from abc import ABCMeta
 from collections import namedtuple
 from collections.abc import Callable, Container, Mapping
@@ -29,18 +30,14 @@ if TYPE_CHECKING:
 
 _ATOMS: Final = frozenset((type(None), bool, int, str, bytes, type))
 _MAX_DEPTH: Final = 20
-_HOOKS: Final = frozenset(
-    f"__{name}__"
-    for name in (
-        *("eq", "ne", "hash", "bool", "len", "contains", "iter", "getitem"),
-        *("getattribute", "getattr", "class", "index"),
-    )
-)
+_HOOK: Final = re.compile(r"__(eq|ne|hash|bool|len|contains|iter|getitem|getattribute|getattr|class|index)__")
+"""The special methods through which the test of a loop could run code of the model."""
 _FIELD_DESCRIPTORS: Final = (MemberDescriptorType, type(vars(namedtuple("Pair", "first"))["first"]))
 MISSING: Final = object()
 
 
 def is_plain(value: Any, depth: int = _MAX_DEPTH) -> bool:
+    """Return whether a value is immutable, and can be compared and taken apart without the model's code."""
     cls: Any = type(value)
     if cls in _ATOMS:
         return True
@@ -59,7 +56,9 @@ def list_fields(cls: Any) -> tuple[str, ...] | None:
     if type(cls) not in (type, ABCMeta, EnumType):
         return None
     own = [base for base in cls.__mro__ if base is not Node and base.__module__ not in ("builtins", "enum")]
-    if any(name in _HOOKS and not _is_generated(hook) for base in own for name, hook in vars(base).items()):
+    if any(
+        _HOOK.fullmatch(name) and not _is_generated(hook) for base in own for name, hook in vars(base).items()
+    ):
         return None
     if issubclass(cls, Node):
         return ()

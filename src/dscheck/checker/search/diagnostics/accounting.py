@@ -29,18 +29,22 @@ def build_account(system: System, result: Result) -> Account:
     return Account(
         exercised=tuple(Exercise(unit, n) for unit, n in counts.items() if result.states and n is not None),
         left_out=tuple(_find_omissions(system, result)),
-        assumptions=(
-            *_describe_liveness_assumptions(
-                model, {checked.kind for checked in result.properties}, result.actions
-            ),
-            *(describe_bounds(model) if result.pruned else ()),
-            *([f"states with the same {name_views(model)} behave alike"] if result.merged else ()),
-            *([f"depth at most {result.depth}"] if result.stop == "depth" else ()),
-            *describe_zero_budgets(model),
-        ),
+        assumptions=tuple(_list_assumptions(model, result)),
         untested=tuple(_find_untested(result)),
         allow_vacuous=result.request.allow_vacuous,
     )
+
+
+def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
+    kinds = {checked.kind for checked in result.properties}
+    yield from _describe_liveness_assumptions(model, kinds, result.actions)
+    if result.pruned:
+        yield from describe_bounds(model)
+    if result.merged:
+        yield f"states with the same {name_views(model)} behave alike"
+    if result.stop == "depth":
+        yield f"depth at most {result.depth}"
+    yield from describe_zero_budgets(model)
 
 
 def describe_bounds(model: Model) -> Iterator[str]:

@@ -61,15 +61,18 @@ def collect_goals(
 
     A goal with parameters is reached if it holds for any of their values, so never if their range is empty.
     """
-    nearest: dict[str, tuple[int, int] | None] = {}
+    nearest: dict[str, tuple[int, int] | None] = {}  # the depth and number of a state; None if unknown
     for tree, index in report.reached:
         candidate = (len(search.path(index)) - 1, index) if index >= 0 else None
         best = nearest.setdefault(system.instances[tree].name, candidate)
         if candidate is not None and best is not None:
             nearest[system.instances[tree].name] = min(candidate, best)
-    goals = [method.name for method in system.model.declared("sometimes")]
-    selected = [name for name in goals if properties is None or name in properties]
-    return tuple(Goal(name, name in nearest, *(nearest.get(name) or (None, None))) for name in selected)
+    goals = []
+    for method in system.model.declared("sometimes"):
+        if properties is None or method.name in properties:
+            depth, state = nearest.get(method.name) or (None, None)
+            goals.append(Goal(method.name, method.name in nearest, depth, state))
+    return tuple(goals)
 
 
 @dataclass(frozen=True, slots=True)

@@ -66,7 +66,8 @@ def find_outgrown(system: System, original: System) -> tuple[str, ...]:
 
 
 def _measure_largest(system: System, places: Sequence[Place]) -> int:
-    return max(_measure_place(system, place, ())[2] for place in _sample(places))
+    sizes = (_measure_place(system, place, ()) for place in _sample(places))
+    return max(overall for _, _, overall in sizes)
 
 
 def _find_early_levels(levels: Sequence[int]) -> tuple[int, int]:
@@ -133,4 +134,5 @@ def _measure(value: Any) -> int:
 
 def _sample(items: Sequence[T]) -> Sequence[T]:
     """Return evenly spaced items, including the last."""
-    return items[:: -(len(items) // _MAX_SAMPLE_SIZE + 1)]
+    stride = len(items) // _MAX_SAMPLE_SIZE + 1
+    return items[::-stride]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.formulas import StepTest
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
+from dscheck.checker.rules.instances import TRIGGER
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
@@ -33,7 +34,9 @@ class CheckedProperty:
 
 def list_checked_properties(system: System, selected: Collection[str] | None) -> tuple[CheckedProperty, ...]:
     """Return the properties and goals of a model, or the selected ones."""
-    kinds = (*SAFETY, *LIVENESS, "sometimes", *(() if selected is None else LEMMAS))
+    kinds = [*SAFETY, *LIVENESS, "sometimes"]
+    if selected is not None:
+        kinds += LEMMAS
     declared = [method for kind in kinds for method in system.model.declared(kind)]
     return tuple(
         CheckedProperty(method.name, method.kind, *_locate(method))
@@ -55,7 +58,8 @@ def find_vacuous(
 ) -> tuple[tuple[str, str], ...]:
     """Return (name, reason) for each property that could not fail, and each @ends that was never needed."""
     reasons = {checked.name: _explain_vacuity(system, checked) for checked in properties}
-    reasons |= {} if liveness is None else liveness.vacuous
+    if liveness is not None:
+        reasons |= liveness.vacuous
     if terminal_states == 0:  # a constant @ends only states that there should be no terminal state
         ends = (system.instances[tree].name for tree in system.trees("ends") if _reads_state(system, [tree]))
         reasons |= dict.fromkeys(ends, "there is no terminal state")
@@ -92,7 +96,7 @@ def _tests_steps(instance: Instance) -> bool:
 
 def _has_trigger(system: System, trees: Sequence[int]) -> bool:
     """Return whether the first condition of a @leads_to has held in any run."""
-    is_tracked = any(leaf >= 2 for tree in trees for _, leaf in system.rules.footprints(tree))
+    is_tracked = any(leaf >= TRIGGER for tree in trees for _, leaf in system.rules.footprints(tree))
     return is_tracked or system.direct.policy.method_of(trees[0]).has_trigger
 
 

@@ -78,7 +78,9 @@ class Comparisons:
             )
 
     def _check_wanted_fields(self, method: Method, cls: Any, keywords: list[ast.keyword]) -> Iterator[str]:
-        for keyword in keywords if isinstance(cls, type) else ():
+        if not isinstance(cls, type):
+            return
+        for keyword in keywords:
             annotation = find_annotation(cls, keyword.arg or "", type(method.model))
             if keyword.arg not in self._misannotated and _excludes(
                 annotation, method.find_global(keyword.value)

@@ -117,7 +117,11 @@ class Method:
         if not all(isinstance(one, type) and one is not Any for one in alternatives):
             return []
         present = list_classes(self.model)
-        return [cls for one in alternatives for cls in [c for c in present if one in c.__mro__] or [one]]
+        classes: list[type] = []
+        for declared in alternatives:
+            subclasses = [cls for cls in present if declared in cls.__mro__]
+            classes += subclasses or [declared]
+        return classes
 
     def infer(self, node: ast.expr) -> Any:
         """Return the declared type of an expression."""

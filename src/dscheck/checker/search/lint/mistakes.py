@@ -78,12 +78,15 @@ def find_mistakes_in_source(
 
 
 def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> None:
-    """Raise ModelError if a method reads a node's variable through one of the holders of copies.
+    """Raise ModelError if a method reads a node's variable through a stored copy of the node.
 
-    A holder is a variable, as `Class.name`, or a class of messages.
+    A copy that is stored or sent becomes the node itself, so it cannot serve as a snapshot. `holders` are the
+    variables, as `Class.name`, and the classes of messages in which some run has put such a copy.
     """
+    if not holders:
+        return
     variables = {name for cls in list_classes(model)[1:] for name in variables_of(cls)}
-    for method in list_methods(model) if holders else ():
+    for method in list_methods(model):
         aliases = _find_aliases(method, holders)
         for node in method.nodes:
             if not isinstance(node, ast.Attribute) or node.attr not in variables:

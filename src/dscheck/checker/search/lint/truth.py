@@ -124,7 +124,8 @@ def is_method(method: Method, node: ast.expr) -> bool:
     if not classes and isinstance(node.value, ast.Name):  # some node, unless a record has such a field
         nodes = list_classes(method.model)[1:]
         members = [getattr_static(cls, node.attr) for cls in nodes if hasattr(cls, node.attr)]
-        members += [None] if _is_field_name(method, node.attr) else []
+        if _is_field_name(method, node.attr):
+            return False
     return bool(members) and all(map(isfunction, members))
 
 

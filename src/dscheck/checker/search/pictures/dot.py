@@ -22,7 +22,8 @@ def _render_lines(graph: nx.MultiDiGraph[int]) -> Iterator[str]:
         assignments = [f"{name} = {value}" for name, value in data["variables"].items()]
         label = "\n".join([*assignments, *data["messages"]])
         style = ", penwidth=3" if data["initial"] else ""
-        style += ', fillcolor="#fbe3e0"' if data["broken"] else ""
+        if data["broken"]:
+            style += ', fillcolor="#fbe3e0"'
         yield f"{node} [label={_quote(label)}{style}];"
     for source, target, label in graph.edges(data="label"):
         yield f"{source} -> {target} [label={_quote(label)}];"

@@ -27,6 +27,7 @@ _LINE_HEIGHT: Final = 14.0
 _COLUMN_GAP: Final = 26.0
 _ROW_GAP: Final = 68.0
 _MARGIN: Final = 40.0
+_SWEEPS: Final = 6
 _COLOURS: Final = 8
 """The number of colours in graph.css. Further actions reuse them."""
 
@@ -75,10 +76,10 @@ def svg(graph: nx.MultiDiGraph[int]) -> str:
 
 def _place_boxes(graph: nx.MultiDiGraph[int]) -> dict[int, _Box]:
     """Lay out the states in centred rows."""
-    is_detailed = len(graph) <= _MAX_DETAILED_STATES
-    boxes = {
-        node: _Box([str(node), *(_summarize_state(graph, node) if is_detailed else ())]) for node in graph
-    }
+    boxes = {node: _Box([str(node)]) for node in graph}
+    if len(graph) <= _MAX_DETAILED_STATES:
+        for node, box in boxes.items():
+            box.lines += _summarize_state(graph, node)
     layers = [[boxes[node] for node in row] for row in arrange_rows(graph)]
     widths = [sum(box.width + _COLUMN_GAP for box in row) - _COLUMN_GAP for row in layers]
     top = _MARGIN
@@ -178,9 +179,6 @@ def _render_legend(actions: list[str], top: float) -> Iterator[str]:
         y = top + 18 * index
         line = element("path", d=f"M16 {y:.0f}h26")
         yield element("g", line, text(action, x=50.0, y=y + 4), class_=f"step key a{index % _COLOURS}")
-
-
-_SWEEPS: Final = 6
 
 
 def arrange_rows(graph: nx.MultiDiGraph[int]) -> list[list[int]]:

@@ -31,10 +31,11 @@ from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
-    from dscheck.checker.rules.system import System
     from dscheck.checker.search.proof.domains import Domains
 
 
+_MINIMIZATION_SECONDS: Final = 3.0
+"""Minimisation only helps readability, so it may stop early."""
 MAX_ENUMERATED_FOOTPRINTS: Final = 100
 """Footprints of a property that are found by enumeration, before Z3 is queried for the rest."""
 
@@ -109,7 +110,7 @@ class Induction:
 
     def _exclude_if_false(self, tree: int, case: Case) -> None:
         """Exclude a case in which an invariant is false. A false bound is excluded only by assumption."""
-        if case.rules[0].holds:
+        if case.holds:
             return
         outside = negate(encode_cube(self._state, case.cube))
         guard = negate(self._within_bound) if tree in self._bounds else False
@@ -162,8 +163,8 @@ class Induction:
             case = self._footprints.find_or_learn(tree, self._decode_state(model))
             cube = encode_cube(self._state, case.cube)
             is_step = self._system.instances[tree].kind in STEPS
-            for rule in case.rules if tree not in self._invariants else ():
-                if rule.error is not None:
+            for rule in case.rules:
+                if rule.error is not None and tree not in self._invariants:
                     return self._build_exception_cti(rule, assumptions)
             if not is_step:
                 self._exclude_if_false(tree, case)
@@ -180,7 +181,31 @@ class Induction:
         return EncodedCti((self._minimize(find),), (rule,), ())
 
     def _minimize(self, find: Callable[..., list[int] | None]) -> list[int]:
-        return minimize_state(self._system, self._state, self._domains, find)
+        """Return a solution of `find`, resetting one slot after another to its initial value if possible.
+
+        Network slots come first, so that few messages are in flight.
+        """
+        state = find()
+        assert state is not None, "the caller has found a solution"
+        budget = Budget(Limits(seconds=_MINIMIZATION_SECONDS))
+        start, fixed = self._system.initial[0], list[Any]()
+        for slot in self._order_slots():
+            is_initial = self._state.holds(slot, (number_at(start, slot),))
+            if is_initial is False:
+                continue
+            if number_at(state, slot) != number_at(start, slot):
+                simpler = None if budget.is_expired else find(*fixed, is_initial)
+                if simpler is None:
+                    continue
+                state = simpler
+            fixed.append(is_initial)
+        return state
+
+    def _order_slots(self) -> list[int]:
+        encoding = self._system.encoding
+        places = [*encoding.network.places(), *encoding.places()]
+        numbers = [encoding.slots[place].number for place in places if encoding.slots.has(place)]
+        return [slot for slot in dict.fromkeys(numbers) if slot in self._domains]
 
     # -- domains
 
@@ -196,7 +221,7 @@ class Induction:
         for rule in self._iter_enabled_rules():
             if encode_cube(self._state, rule.cube) is False:  # learned before the closure was abandoned
                 continue
-            written = list((rule.writes or {}).items())
+            written = list(rule.writes.items())
             for slot, table in self._tabulate_updates(rule).items():
                 written += ((slot, after) for after in table.values())
             new_values |= dict.fromkeys(pair for pair in written if not self._domains.has(*pair))
@@ -219,17 +244,21 @@ class Induction:
         return self._updates[rule]
 
     def _encode_successor(self, rule: Rule) -> SuccessorState:
-        return SuccessorState(self._state, rule.writes or {}, self._tabulate_updates(rule))
+        return SuccessorState(self._state, rule.writes, self._tabulate_updates(rule))
 
     def _encode_enabled(self, rule: Rule) -> Any:
         return conjoin([encode_cube(self._state, rule.cube), self._within_bound])
 
     def _is_within_domains(self, rule: Rule) -> bool:
         """Return whether a rule writes only values that are in the domains."""
-        return all(self._domains.has(*written) for written in (rule.writes or {}).items())
+        return all(self._domains.has(*written) for written in rule.writes.items())
 
-    def _restrict_to_domain(self, slot: int, table: Mapping[int, int]) -> dict[int, int]:
-        return {before: after for before, after in table.items() if self._domains.has(slot, after)}
+    def _restrict_updates(self, rule: Rule) -> dict[int, dict[int, int]]:
+        """Return the tables of `_tabulate_updates`, without the results outside the domains."""
+        return {
+            slot: {before: after for before, after in table.items() if self._domains.has(slot, after)}
+            for slot, table in self._tabulate_updates(rule).items()
+        }
 
     # -- steps
 
@@ -251,19 +280,9 @@ class Induction:
             case.cube
             for tree in (*self._invariants, *self._bounds)
             for case in self._footprints.get_cases(tree)
-            if not case.rules[0].holds
+            if not case.holds
         ]
-        steps = [
-            (
-                rule,
-                {
-                    slot: self._restrict_to_domain(slot, table)
-                    for slot, table in self._tabulate_updates(rule).items()
-                },
-            )
-            for rule in rules
-            if self._is_within_domains(rule)
-        ]
+        steps = [(rule, self._restrict_updates(rule)) for rule in rules if self._is_within_domains(rule)]
         return Unrolling(self._solver, self._domains, self._state, self._k - 1, outside, steps)
 
     def _index_readers(self) -> Mapping[int, set[int]]:
@@ -271,7 +290,9 @@ class Induction:
         readers = defaultdict(set)
         for tree in self._invariants:
             for case in self._footprints.get_cases(tree):
-                for observation, _ in case.cube if case.rules[0].holds else ():
+                if not case.holds:
+                    continue
+                for observation, _ in case.cube:
                     for slot in list_observed_slots(observation):
                         readers[slot].add(tree)
         return readers
@@ -281,7 +302,7 @@ class Induction:
         enabled = self._encode_enabled(rule)
         if enabled is False:
             return None
-        slots = [*(rule.writes or {}), *self._tabulate_updates(rule)]
+        slots = [*rule.writes, *self._tabulate_updates(rule)]
         affected = sorted({tree for slot in slots for tree in readers.get(slot, ())})
         after = self._encode_successor(rule)
         self._solver.push()
@@ -300,7 +321,7 @@ class Induction:
         """Return a variable that implies that no known footprint satisfies the property after a step."""
         violated = self._solver.declare_bool(f"breaks {tree}")
         for case in self._footprints.get_cases(tree):
-            if case.rules[0].holds:
+            if case.holds:
                 satisfied = encode_cube(after, case.cube)
                 if satisfied is True:
                     return False
@@ -352,48 +373,10 @@ class Induction:
 
     def _apply(self, rule: Rule, state: State) -> list[int]:
         slots = self._system.encoding.slots
-        return slots.apply(state, list((rule.writes or {}).items()), list(rule.operators))
+        return slots.apply(state, list(rule.writes.items()), list(rule.operators))
 
     def _list_violated(self, rule: Rule, state: State, trees: Iterable[int] | None = None) -> list[int]:
         """Return the invariants that are false after a step."""
         target = self._apply(rule, state)
         candidates = self._invariants if trees is None else trees
         return [tree for tree in candidates if not self._footprints.holds(tree, target)]
-
-
-_MAX_SECONDS: Final = 3.0
-"""Minimisation only helps readability, so it may stop early."""
-
-
-def minimize_state(
-    system: System,
-    symbols: SymbolicState,
-    domains: Mapping[int, Sequence[int]],
-    find: Callable[..., list[int] | None],
-) -> list[int]:
-    """Return a solution of `find`, resetting one slot after another to its initial value if possible.
-
-    Network slots come first, so that few messages are in flight.
-    """
-    state = find()
-    assert state is not None, "the caller has found a solution"
-    budget = Budget(Limits(seconds=_MAX_SECONDS))
-    start, fixed = system.initial[0], list[Any]()
-    for slot in _order_slots(system, domains):
-        is_initial = symbols.holds(slot, (number_at(start, slot),))
-        if is_initial is False:
-            continue
-        if number_at(state, slot) != number_at(start, slot):
-            simpler = None if budget.is_expired else find(*fixed, is_initial)
-            if simpler is None:
-                continue
-            state = simpler
-        fixed.append(is_initial)
-    return state
-
-
-def _order_slots(system: System, domains: Mapping[int, Sequence[int]]) -> Iterator[int]:
-    slots = system.encoding.slots
-    places = [*system.encoding.network.places(), *system.encoding.places()]
-    numbers = [slots[place].number for place in places if slots.has(place)]
-    yield from (slot for slot in dict.fromkeys(numbers) if slot in domains)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.instances import PREDICATES
 from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
-from dscheck.checker.rules.slot import Group, Observation, Slot
+from dscheck.checker.rules.slot import Group, Observation, Slot, pad_state
 from dscheck.checker.search.proof.symbols import Cube
 from dscheck.common.errors import HiddenState, ModelError
 
@@ -29,7 +29,7 @@ class Rule:
     """For a property: whether it is true."""
     enabled: bool = False
     """For a step: whether it is enabled."""
-    writes: Mapping[int, int] | None = None
+    writes: Mapping[int, int] = field(default_factory=dict)
     operators: tuple[int, ...] = ()
     error: BaseException | None = None
     """The exception that the model raised, if any."""
@@ -41,6 +41,11 @@ class Case:
 
     cube: Cube
     rules: tuple[Rule, ...]
+
+    @property
+    def holds(self) -> bool:
+        """For a property, which makes no choices and so has one rule: whether it is true."""
+        return self.rules[0].holds
 
 
 class _Branch:
@@ -82,7 +87,7 @@ class KnownFootprints:
 
     def holds(self, tree: int, state: State) -> bool:
         """Return whether a property is true in a state. An exception counts as false."""
-        return self.find_or_learn(tree, state).rules[0].holds
+        return self.find_or_learn(tree, state).holds
 
     def enumerate_cases(
         self, tree: int, state: State, domains: Mapping[int, Sequence[int]], limit: int
@@ -96,7 +101,7 @@ class KnownFootprints:
                 if slot is None:
                     continue
                 for number in domains.get(slot, ()):
-                    other = [*varied, *[0] * (slot + 1 - len(varied))]
+                    other = pad_state(varied, slot + 1)
                     other[slot] = number
                     if self._find(tree, other) is None:
                         self._learn(tree, other)
@@ -160,12 +165,14 @@ class KnownFootprints:
         if not case.cube:
             self._roots[tree] = case
             return
-        node = self._roots.setdefault(tree, _Branch(case.cube[0][0]))
+        first_observation, _ = case.cube[0]
+        node = self._roots.setdefault(tree, _Branch(first_observation))
         for (_, answer), (following, _) in pairwise(case.cube):
             assert isinstance(node, _Branch), "a case cannot extend another"
             node = node.children.setdefault(answer, _Branch(following))
         assert isinstance(node, _Branch), "a case cannot extend another"
-        node.children[case.cube[-1][1]] = case
+        _, last_answer = case.cube[-1]
+        node.children[last_answer] = case
 
 
 def find_observed_slot(observation: Observation) -> int | None:

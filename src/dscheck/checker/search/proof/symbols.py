@@ -174,6 +174,10 @@ def encode_observation(state: StateFormulas, observation: Observation, answer: i
 
 
 def _encode_group(state: StateFormulas, group: Group, after: int | None, answer: int) -> Formula:
+    """Encode an observation of a group: its size if `after` is None, or else its next member.
+
+    The answer for the next member is the index + 1 of the first one from index `after` on, or 0 for none.
+    """
     if after is None:
         at_least = state.at_least(group.slots)
         return (

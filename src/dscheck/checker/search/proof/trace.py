@@ -28,7 +28,9 @@ def build_cti_trace(
     """
     system = footprints.system
     path: list[EngineStep] = list(prefix) if prefix is not None else [(-1, [], list(cti.states[0]))]
-    following = [*cti.states[1:], *([compute_last_state(system, cti)] if cti.violated else [])]
+    following = list(cti.states[1:])
+    if cti.violated:
+        following.append(compute_last_state(system, cti))
     for rule, state in zip(cti.rules, following, strict=False):
         path.append((rule.tree, list(rule.picks), list(state)))
     engine_finding = (
@@ -44,15 +46,13 @@ def _is_plain_violation(footprints: KnownFootprints, cti: EncodedCti) -> bool:
     """Return whether an invariant evaluated to false, and nothing raised."""
     if not cti.violated:
         return False
-    return (
-        footprints.find_or_learn(cti.violated[0], compute_last_state(footprints.system, cti)).rules[0].error
-        is None
-    )
+    case = footprints.find_or_learn(cti.violated[0], compute_last_state(footprints.system, cti))
+    return case.rules[0].error is None
 
 
 def compute_last_state(system: System, cti: EncodedCti) -> list[int]:
     rule = cti.rules[-1]
-    written = list((rule.writes or {}).items())
+    written = list(rule.writes.items())
     return system.encoding.slots.apply(cti.states[-1], written, list(rule.operators))
 
 

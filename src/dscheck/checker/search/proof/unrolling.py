@@ -60,7 +60,7 @@ class Unrolling:
         for is_taken, (rule, updates) in zip(taken, self._steps, strict=True):
             not_taken = negate(is_taken)
             self._require(disjoin([not_taken, encode_cube(before, rule.cube)]))
-            for slot, number in (rule.writes or {}).items():
+            for slot, number in rule.writes.items():
                 writers[slot].append(is_taken)
                 self._require(disjoin([not_taken, after.holds(slot, (number,))]))
             for slot, table in updates.items():

@@ -20,6 +20,7 @@ from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.encoding import Encoding
 from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition, map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import encode_initial_states
+from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.common.cluster import ClusterError
 from dscheck.common.errors import DscheckError, HiddenState
@@ -166,10 +167,17 @@ class SymmetryReduction:
                 self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
             self.paused = search if self.can_pause and report.states >= MIN_RESUMED_STATES else None
             return None
-        if report.finding is None or report.finding[0] != "unlike":
-            return report
-        assert search is not None
-        (tree,), state = system.instances[report.finding[1]].args, report.trace[-1][2]
+        match report.finding:
+            case "unlike", check, _:  # the engine has found an asymmetry
+                assert search is not None
+                (tree,) = system.instances[check].args
+                self._refine(system, search, report, tree)
+                return None
+        return report
+
+    def _refine(self, system: System, search: Search, report: Report, tree: int) -> None:
+        """Split the classes, because `tree` is not symmetric in the last state of the report's trace."""
+        state = state_at(report.trace, -1)
         counterpart, moved, symmetric_pairs = search.explain_asymmetry(tree, state)
         nodes = [node for members in self.classes for node in members]
         remaining = _split_classes(
@@ -177,17 +185,15 @@ class SymmetryReduction:
         )
         if remaining == self.classes:
             moved_nodes = {nodes[index] for index, _ in moved}
-            remaining = [
-                rest for members in remaining if len(rest := [n for n in members if n not in moved_nodes]) > 1
-            ]
+            remaining = [[node for node in members if node not in moved_nodes] for members in remaining]
+            remaining = [members for members in remaining if len(members) > 1]
         is_worth_restart = self.paused is None or _count_permutations(remaining) >= MIN_PERMUTATIONS
         self.classes = remaining if is_worth_restart else []
-        labels = [system.instances[index].label() for index in (tree, counterpart)]
+        label, other_label = system.instances[tree].label(), system.instances[counterpart].label()
         steps = len(report.trace) - 1
         after = f"after {plural(steps, 'step')}" if steps else "at the start"
         permutation = _describe_permutation([(nodes[index], nodes[to]) for index, to in moved])
-        self._refuse(f"{labels[0]} differs from {labels[1]} {permutation}, {after}")
-        return None
+        self._refuse(f"{label} differs from {other_label} {permutation}, {after}")
 
     def summarize(self, report: Any) -> SymmetryStats | None:
         """Return the statistics; None if reduction was neither used nor refused."""
@@ -200,7 +206,8 @@ class SymmetryReduction:
 
 def _describe_permutation(moved: Sequence[tuple[Atom, Atom]]) -> str:
     if len(moved) == 2:
-        return f"when {moved[0][0]} and {moved[1][0]} are swapped"
+        (first, _), (second, _) = moved
+        return f"when {first} and {second} are swapped"
     return f"under the permutation {', '.join(f'{source} -> {target}' for source, target in moved)}"
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
 from dscheck.checker.rules.instances import STEPS, UNFAIR
-from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.from_engine import diff_variables
 from dscheck.checker.traces.liveness import is_goal_unreachable, is_violating_lasso
 from dscheck.checker.traces.view_replay import ViewReplay, evaluate_properties, iter_steps
@@ -61,11 +61,11 @@ def confirm_path(
 ) -> tuple[list[EngineStep], int | None] | None:
     """Replay a liveness counterexample of merged states on the real model; return None if it fails there."""
     replay = ViewReplay(system)
-    if (steps := replay.follow(path[0][2], path[1:])) is None:
+    if (steps := replay.follow(state_at(path, 0), path[1:])) is None:
         return None
     real = [path[0], *steps]
     if loop is None:
-        return (real, None) if is_goal_unreachable(system, tree, real[-1][2]) else None
+        return (real, None) if is_goal_unreachable(system, tree, state_at(real, -1)) else None
     candidates = [*_unroll(replay, real, loop), (real, loop)]
     return next((lasso for lasso in candidates if is_violating_lasso(system, tree, *lasso)), None)
 
@@ -75,10 +75,10 @@ def _unroll(replay: ViewReplay, path: list[EngineStep], loop: int) -> Iterator[t
     cycle, starts = path[loop + 1 :], [loop]
     for _ in range(_MAX_UNROLLED_ROUNDS):
         for start in starts:
-            if is_same_state(path[start][2], path[-1][2]):
+            if is_same_state(state_at(path, start), state_at(path, -1)):
                 yield path, start
                 return
-        if (steps := replay.follow(path[-1][2], cycle)) is None:
+        if (steps := replay.follow(state_at(path, -1), cycle)) is None:
             return
         starts.append(len(path) - 1)
         path = [*path, *steps]
@@ -114,7 +114,10 @@ class ViewAudit:
         for _ in range(_SAMPLE_SIZE):
             if budget.is_expired:
                 return None
-            state = random.choice(steps)[2] if steps else self._search.state(random.choice(merged))
+            if steps:
+                _, _, state = random.choice(steps)
+            else:
+                state = self._search.state(random.choice(merged))
             steps = self._list_steps(state) if self._quotient.is_within_bounds(state) else []
             if doubt := self._compare(state, steps):
                 return doubt
@@ -155,9 +158,10 @@ class ViewAudit:
                     yield from system.trees("refines")[:1]
 
     def _summarize(self, state: State, steps: list[EngineStep]) -> dict[Hashable, int]:
-        """Return a step to each successor's view.
+        """Return the outcomes of the steps from a state, each with the tree of a step that has it.
 
-        If liveness may depend on a step, it counts by itself, and so does whether it changes the state.
+        An outcome is the successor's view. Fairness and formulas also depend on which step is taken, and on
+        whether it stutters; if they are checked, both are part of the outcome.
         """
         outcomes: dict[Hashable, int] = {}
         for tree, _, after in steps:

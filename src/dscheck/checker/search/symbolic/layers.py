@@ -80,12 +80,14 @@ class LayeredSearch:
         """Check the invariants on a level. Return its states within the bounds."""
         space = self._space
         has_bounds = bool(space.system.trees("bound"))
-        violation = pick_first_violation(space.cover(new, questions_only=has_bounds or not expands))
+        violation = pick_first_violation(space.cover(new, properties_only=has_bounds or not expands))
         for tree in space.reached:
             self.goals.setdefault(tree, level)
-        if violation is not None and (violation[0][0] == "always" or not self._is_step(violation[0][1])):
-            self.finding, self.state = violation
-            return new
+        if violation is not None:
+            (kind, tree, _), _ = violation
+            if kind == "always" or not self._is_step(tree):  # `_check_transitions` reports a step that raises
+                self.finding, self.state = violation
+                return new
         if level == 0 and self._refinement is not None:
             unmapped = self._refinement.find_unmapped_start(space.system.initial)
             if unmapped is not None:
@@ -118,10 +120,12 @@ class LayeredSearch:
         step_violation = find_violating_step(space, states)
         if step_violation is not None:
             tree, self.state, self.violating_step = step_violation
-            self.finding = ("every_step", tree, self.violating_step[1])
+            _, picks, _ = self.violating_step
+            self.finding = ("every_step", tree, picks)
             return
         if self._refinement is not None:
             disallowed_step = self._refinement.find_disallowed_step(states)
             if disallowed_step is not None:
                 self.state, self.violating_step = disallowed_step
-                self.finding = ("refines", self.violating_step[0], self.violating_step[1])
+                tree, picks, _ = self.violating_step
+                self.finding = ("refines", tree, picks)

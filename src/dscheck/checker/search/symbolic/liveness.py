@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 from dscheck._engine import Aborted
 from dscheck.checker.notation.properties import LIVENESS
-from dscheck.checker.rules.instances import UNFAIR, WEAK
+from dscheck.checker.rules.instances import GOAL, TRIGGER, UNFAIR, WEAK
+from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.symbolic.paths import find_path, reexecute
 from dscheck.checker.search.temporal.liveness import (
     NEED_FAIRNESS,
@@ -26,9 +27,9 @@ if TYPE_CHECKING:
     from dscheck.checker.search.symbolic.report import ReachedSets
 
 
-_GOAL, _PENDING = (1, 3), (2,)
+_GOAL, _PENDING = (GOAL, GOAL | TRIGGER), (TRIGGER,)
 """The masks of `evaluate_liveness` in which the goal holds, and in which only the first condition does."""
-_CAUSE = (2, 3)
+_CAUSE = (TRIGGER, GOAL | TRIGGER)
 """The masks in which the first condition of a @leads_to holds."""
 
 CounterexampleBuilder = Callable[[], LivenessResult]
@@ -43,7 +44,7 @@ def check_liveness(
     memory: int | None,
     progress: Callable[[dict[str, int]], None] | None,
 ) -> LivenessResult:
-    """Check the liveness properties up to the first violation, like `search.liveness.check_liveness`."""
+    """Check the liveness properties up to the first violation, like `temporal.liveness.check_liveness`."""
     space, system = reached.space, reached.space.system
     space.set_limits(seconds, memory, progress and (lambda nodes: progress({"nodes": nodes})))
     unchecked, stop, is_violated = dict.fromkeys(system.trees(*LIVENESS)), "exhausted", False
@@ -124,7 +125,7 @@ def _check_fair_cycles(reached: ReachedSets, tree: int) -> CounterexampleBuilder
 
     def build() -> LivenessResult:
         path = find_path(space, space.initial_states(), pending, expanded)
-        start = diagrams.states([path[-1][2]])
+        start = diagrams.states([state_at(path, -1)])
         paths = [find_path(space, start, target, region) for target in (cycles.states, cycles.quiet_states)]
         lassos = [cycles.build_lasso([*path, *steps[1:]]) for steps in paths]
         return _build_violation(reached, tree, *min(lassos, key=lambda lasso: len(lasso[0])))
@@ -174,27 +175,25 @@ class FairCycles:
         """
         loop = len(path) - 1
         while True:
-            obligation, state = self._find_obligation(path[loop:]), path[-1][2]
-            start = self._diagrams.states([path[loop][2]])
+            obligation, state = self._find_obligation(path[loop:]), state_at(path, -1)
+            start = self._diagrams.states([state_at(path, loop)])
             extension = (
                 self._find_path(state, start)
                 if obligation is None
                 else self._meet_obligation(state, *obligation)
             )
-            if len(extension) == 1:
+            if len(extension) == 1:  # all obligations are met, and the cycle is closed
                 return path, loop
             path = [*path, *extension[1:]]
-            if not extension:
+            if not extension:  # there is no such path
                 assert loop < len(path) - 1, "every obligation can be met from every state"
                 loop = len(path) - 1
 
     def _find_obligation(self, cycle: list[EngineStep]) -> tuple[int, StateSet] | None:
         """Return an unmet obligation: a tree to take (-1 for none), and the states that also meet it."""
         diagrams = self._diagrams
-        cycle_states, taken = (
-            diagrams.states([state for _, _, state in cycle]),
-            {tree for tree, _, _ in cycle[1:]},
-        )
+        cycle_states = diagrams.states([state for _, _, state in cycle])
+        taken = {tree for tree, _, _ in cycle[1:]}
         if not diagrams.intersection(cycle_states, self._visited):
             return -1, diagrams.intersection(self.states, self._visited)
         for tree, instance in enumerate(self._system.instances):
@@ -213,14 +212,14 @@ class FairCycles:
         diagrams = self._diagrams
         enabling = diagrams.preimage(self.states, self.states, tree) if tree >= 0 else exempt
         steps = self._find_path(state, diagrams.union(exempt, enabling))
-        last = steps[-1][2] if steps else state
+        last = state_at(steps, -1) if steps else state
         if steps and not diagrams.intersection(diagrams.states([last]), exempt):
             options = (
                 (picks, diagrams.states([after]))
                 for picks, after in iter_successors(self._system, tree, last)
             )
             picks, successor = next(
-                option for option in options if diagrams.intersection(option[1], self.states)
+                (picks, after) for picks, after in options if diagrams.intersection(after, self.states)
             )
             steps.append((tree, picks, diagrams.pick(successor) or []))
         return steps

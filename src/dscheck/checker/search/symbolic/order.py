@@ -46,7 +46,7 @@ def cluster_slots(edges: Edges, slots: int) -> list[int]:
                 affinity[a, b] += 1 / (len(edge) - 1) / sqrt(degrees[a] * degrees[b])
     rows = {slot: [slot] for slot in range(slots)}
     row_of = list(rows)
-    for (a, b), _ in sorted(affinity.items(), key=lambda item: (-item[1], item[0])):
+    for a, b in sorted(affinity, key=lambda pair: (-affinity[pair], pair)):
         row_a, row_b = row_of[a], row_of[b]
         if row_a != row_b:
             rows[row_a] = _join_rows(rows[row_a], rows.pop(row_b), a, b)
@@ -58,5 +58,10 @@ def cluster_slots(edges: Edges, slots: int) -> list[int]:
 def _join_rows(first: list[int], second: list[int], a: int, b: int) -> list[int]:
     """Concatenate two rows, reversing either so that slot `a` is closest to slot `b`."""
     orientations = [(left, right) for left in (first, first[::-1]) for right in (second, second[::-1])]
-    left, right = min(orientations, key=lambda pair: len(pair[0]) - pair[0].index(a) + pair[1].index(b))
+
+    def distance(orientation: tuple[list[int], list[int]]) -> int:
+        left, right = orientation
+        return len(left) - left.index(a) + right.index(b)
+
+    left, right = min(orientations, key=distance)
     return left + right

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.compiled_model import hidden_state_error
+from dscheck.checker.rules.slot import is_same_state, state_at
 
 if TYPE_CHECKING:
     from dscheck._engine import Diagrams, StateSet
@@ -51,10 +52,8 @@ def reexecute(system: System, path: Sequence[EngineStep]) -> list[EngineStep]:
     """
     taken = [path[0]]
     for tree, picks, expected in path[1:]:
-        after, occurrence = system.apply_step(tree, taken[-1][2], picks)
-        length = max(len(after), len(expected))
-        padded = [[*state, *[0] * (length - len(state))] for state in (after, expected)]
-        if not occurrence.enabled or occurrence.exception is not None or padded[0] != padded[1]:
+        after, occurrence = system.apply_step(tree, state_at(taken, -1), picks)
+        if not occurrence.enabled or occurrence.exception is not None or not is_same_state(after, expected):
             raise hidden_state_error(system.instances[tree], "running it again gave a different result")
         taken.append((tree, picks, after))
     return taken

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.instances import STEPS
+from dscheck.checker.rules.slot import pad_state, trim_state
 
 if TYPE_CHECKING:
     from dscheck._engine import StateSet
@@ -27,9 +28,9 @@ class Refinement:
 
     def find_unmapped_start(self, initial: list[list[int]]) -> list[int] | None:
         """Return an initial state that maps to no initial state of the abstract model, if any."""
-        starts = {_trim(state) for state in self._spec.initial}
+        starts = {trim_state(state) for state in self._spec.initial}
         unmapped = (
-            state for state in initial if _trim(self._space.system.abstract_state(state)) not in starts
+            state for state in initial if trim_state(self._space.system.abstract_state(state)) not in starts
         )
         return next(unmapped, None)
 
@@ -45,9 +46,8 @@ class Refinement:
             return None
         after = diagrams.pick(diagrams.with_pair(paired, pair))
         assert after is not None, "the pair comes from the mapped states"
-        predecessor = diagrams.find_predecessor(
-            before, after, [0 if index % 2 else value for index, value in enumerate(pair)]
-        )
+        source_only = [0 if index % 2 else value for index, value in enumerate(pair)]
+        predecessor = diagrams.find_predecessor(before, after, source_only)
         assert predecessor is not None, "every successor has a predecessor in the set"
         tree, picks, state = predecessor
         return state, (tree, picks, after)
@@ -75,15 +75,9 @@ class Refinement:
 
     def _learn(self, abstract: list[int]) -> bool:
         """Learn the steps from an abstract state. Return False if they were already known."""
-        if _trim(abstract) in self._queried:
+        if trim_state(abstract) in self._queried:
             return False
-        self._queried.add(_trim(abstract))
-        state = [*abstract, *[0] * (self._spec.rules.slot_count() - len(abstract))]
+        self._queried.add(trim_state(abstract))
+        state = pad_state(abstract, self._spec.rules.slot_count())
         self._spec.learn([(tree, state, []) for tree in self._spec.trees(*STEPS)])
         return True
-
-
-def _trim(state: list[int]) -> tuple[int, ...]:
-    """Remove the trailing zeros of a state, which are implicit."""
-    length = max((index + 1 for index, value in enumerate(state) if value), default=0)
-    return tuple(state[:length])

@@ -68,7 +68,8 @@ class Saturation:
         hits = diagrams.probe_hits(self.states)
         if not space.learn(self.states, hits):
             return "complete"
-        if diagrams.size(self.states)[1] < _MIN_NODES_FOR_WALKS:
+        _, created_nodes, _ = diagrams.size(self.states)
+        if created_nodes < _MIN_NODES_FOR_WALKS:
             return "learned"
         gaps = [state for kind, _, _, state in hits if kind == "gap"]
         return "violation" if space.warm_up_from(gaps) else "learned"
@@ -76,7 +77,8 @@ class Saturation:
     def _reorder(self, slots: int) -> None:
         """Improve the variable order: by sifting if the set is large, otherwise from the footprints."""
         diagrams, rules = self._space.diagrams, self._space.system.rules
-        if diagrams.size(self.states)[0] >= _MAX_REORDER_NODES:
+        nodes, _, _ = diagrams.size(self.states)
+        if nodes >= _MAX_REORDER_NODES:
             diagrams.sift()
         elif rules.slot_count() > slots:
             diagrams.reorder(order_by_rules(rules))

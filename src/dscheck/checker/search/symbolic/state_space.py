@@ -57,18 +57,22 @@ class StateSpace:
 
     # -- queries
 
-    def prepare(self, *, questions_only: bool = False, stops: bool = True) -> None:
+    def prepare(self, *, properties_only: bool = False, stops: bool = True) -> None:
         """Load the rules that are known so far into the diagrams."""
-        self.diagrams.prepare(properties_only=questions_only, stops_at_findings=stops)
+        self.diagrams.prepare(properties_only=properties_only, stops_at_findings=stops)
 
-    def cover(self, states: StateSet, *, questions_only: bool = False) -> Hits:
+    def cover(self, states: StateSet, *, properties_only: bool = False) -> Hits:
         """Learn all rules for a set, or only those of properties. Return the violations and exceptions."""
         while True:
-            self.prepare(questions_only=questions_only, stops=False)
+            self.prepare(properties_only=properties_only, stops=False)
             self.diagrams.probe(states)
             hits = self.diagrams.probe_hits(states)
             if not self.learn(states, hits):
-                return [hit for hit in hits if hit[0] in ("violated", "raised")]
+                return [
+                    (kind, tree, picks, state)
+                    for kind, tree, picks, state in hits
+                    if kind in ("violated", "raised")
+                ]
 
     def learn(self, states: StateSet, hits: Hits) -> bool:
         """Query Python for the gaps among `hits`, and record reached goals.
@@ -154,5 +158,5 @@ def pick_first_violation(hits: Hits) -> tuple[EngineFinding, list[int]] | None:
     """Return the first violation in canonical order, and its state."""
     if not hits:
         return None
-    kind, tree, picks, state = min(hits, key=lambda hit: (hit[1], hit[2]))
+    kind, tree, picks, state = min(hits, key=lambda hit: hit[1:3])  # by tree and picks
     return ("always" if kind == "violated" else "fault", tree, picks), state

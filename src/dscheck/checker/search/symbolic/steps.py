@@ -7,7 +7,7 @@ source and target states are narrowed in turn, by the result of each tree.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -32,9 +32,9 @@ class _Steps:
 def find_violating_step(space: StateSpace, states: StateSet) -> tuple[int, list[int], EngineStep] | None:
     """Return a violated property, a state of a covered set, and the violating step from it."""
     for tree in space.system.trees("every_step"):
-        for steps in _iter_violations(
-            space, tree, _Steps(states, space.compute_successors(states)), is_after=False
-        ):
+        all_steps = _Steps(states, space.compute_successors(states))
+        steps = next(_iter_violations(space, tree, all_steps, is_after=False), None)
+        if steps is not None:
             after = space.diagrams.pick(steps.after)
             assert after is not None, "there are such steps"
             predecessor = space.diagrams.find_predecessor(steps.before, after)
@@ -51,7 +51,7 @@ def _iter_violations(space: StateSpace, tree: int, steps: _Steps, *, is_after: b
     space.cover_trees(states, [tree])
     results = {leaf for _, leaf in space.system.rules.footprints(tree) if leaf > DISABLED}
     remaining = states
-    for result in sorted(results):
+    for result in sorted(results):  # 0 is false, 1 is true, and a larger one names the next tree
         subset = space.diagrams.select(states, [tree], result)
         remaining = space.diagrams.difference(remaining, subset)
         if result != 1 and (part := _narrow(space, steps, subset, (tree, result), is_after)).after:
@@ -59,6 +59,7 @@ def _iter_violations(space: StateSpace, tree: int, steps: _Steps, *, is_after: b
                 yield part
             else:
                 yield from _iter_violations(space, result - FIRST_TREE, part, is_after=not is_after)
+    # In the states without a result, the property raises.
     if remaining and (part := _narrow(space, steps, remaining, None, is_after)).after:
         yield part
 
@@ -68,9 +69,8 @@ def _narrow(
 ) -> _Steps:
     """Return the transitions that start in `subset` or, if `is_after`, end in it."""
     if is_after:
-        return replace(
-            steps, after=subset, constraints=(*steps.constraints, *([constraint] if constraint else []))
-        )
+        constraints = (*steps.constraints, constraint) if constraint else steps.constraints
+        return _Steps(steps.before, subset, constraints)
     after = space.compute_successors(subset)
     for tree, result in steps.constraints:
         after = space.diagrams.select(after, [tree], result)

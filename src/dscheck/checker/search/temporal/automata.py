@@ -89,6 +89,7 @@ def translate_negation(formula: Formula, propositions: Mapping[Atom, int]) -> Au
 
 
 def _list_members(mask: int) -> Iterable[int]:
+    """Yield the positions of the set bits, lowest first."""
     while mask:
         yield (mask & -mask).bit_length() - 1
         mask &= mask - 1
@@ -129,9 +130,9 @@ class _Tableau:
                 return self._add(disjunction, *operands)
             case "until":
                 return self._add(until, *operands)
-            case "eventually":
+            case "eventually":  # `true until f`; an empty conjunction is true
                 return self._add(until, self._add(conjunction), *operands)
-            case _:
+            case _:  # always: `false release f`
                 return self._add(release, self._add(disjunction), *operands)
 
     def _add(self, operator: str, *operands: int) -> int:
@@ -170,7 +171,7 @@ class _Tableau:
                 return self._covers[goal] + self._conjoin(
                     [self._exclude(goal), self._covers[meanwhile], later]
                 )
-            case _:
+            case _:  # release
                 end, invariant = node.operands
                 later = self._conjoin([self._exclude(end), [_Cover(obligations=itself)]])
                 return self._conjoin([self._covers[invariant], self._covers[end] + later])

@@ -96,7 +96,10 @@ def _translate(instance: Instance, *, bounded: bool) -> tuple[dict[Atom, int], A
 
 
 def _drop_conclusions(formula: Formula) -> Formula:
-    """Replace what a formula demands by FALSE. It applies to the runs that violate the result."""
+    """Return the formula with FALSE for its conclusions.
+
+    A run violates the result exactly if it meets a premise of the formula, and so puts it to a test.
+    """
     if not isinstance(formula, Compound):
         return FALSE
     if formula.operator == "implies":
@@ -152,15 +155,17 @@ def find_vacuous_formulas(system: System, evidence: Mapping[int, FormulaEvidence
 def find_untested_formulas(system: System, evidence: Mapping[int, FormulaEvidence]) -> dict[str, str]:
     """Return the formulas that a @bound leaves undecided, each with the reason; `evidence` is by tree."""
     by_name = _group_by_property(system, evidence)
-    return {name: reason for name, instances in by_name.items() if (reason := _explain_untested(instances))}
+    return {
+        name: reason for name, instances in by_name.items() if (reason := _explain_untested(name, instances))
+    }
 
 
-def _explain_untested(instances: list[tuple[Instance, FormulaEvidence]]) -> str:
+def _explain_untested(property_name: str, instances: list[tuple[Instance, FormulaEvidence]]) -> str:
     for instance, entry in instances:
         if entry.has_bad_prefix:
             return f"a path violates {_name(instance)}, but no fair run that starts so stays within the bound"
         if entry.has_trigger and not entry.has_witness:
             return f"no fair run to which {_name(instance)} applies stays within the bound"
     if not any(entry.has_witness for _, entry in instances):
-        return f"no fair run to which {instances[0][0].name} applies stays within the bound"
+        return f"no fair run to which {property_name} applies stays within the bound"
     return ""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
-from dscheck.checker.rules.slot import is_same_state
+from dscheck.checker.rules.slot import is_same_state, state_at
 from dscheck.checker.search.reduction.view import confirm_path
 from dscheck.checker.search.temporal.formulas import (
     FormulaEvidence,
@@ -59,6 +59,21 @@ class LivenessResult:
     """The formulas that apply to no fair run, each with the reason."""
 
 
+class BoundEvidence(NamedTuple):
+    """Facts about one instance of a property, over the states within the bound."""
+
+    has_goal: bool
+    """Its goal holds in some state."""
+    has_cause: bool
+    """The first condition of a @leads_to holds in some state; True for other properties."""
+    has_witness: bool
+    """Some fair run stays within the bound, and passes the first condition if there is one.
+
+    For @recoverable: every state has a path to the goal within the bound. A path that leaves the bound may
+    lead anywhere, so it neither shows nor refutes the property.
+    """
+
+
 def list_liveness_properties(system: System) -> tuple[str, ...]:
     return tuple(dict.fromkeys(system.instances[tree].name for tree in system.trees(*LIVENESS)))
 
@@ -102,7 +117,7 @@ def check_liveness(
         if (confirmed := confirm_path(system, trees[report.holding_count], path, loop)) is None:
             return LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
         path, loop = confirmed
-        rests_on_view = loop is None or not is_same_state(path[loop][2], path[-1][2])
+        rests_on_view = loop is None or not is_same_state(state_at(path, loop), state_at(path, -1))
     trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult(
         "violation",
@@ -128,33 +143,20 @@ def _summarize(system: System, report: LivenessReport, *, bounded: bool) -> Live
     return LivenessResult(report.stop, (), untested=untested)
 
 
-class BoundEvidence(NamedTuple):
-    """Facts about one instance of a property, over the states within the bound."""
-
-    has_goal: bool
-    """Its goal holds in some state."""
-    has_cause: bool
-    """The first condition of a @leads_to holds in some state; True for other properties."""
-    has_witness: bool
-    """Some fair run stays within the bound, and passes the first condition if there is one.
-
-    For @recoverable: every state has a path to the goal within the bound. A path that leaves the bound may
-    lead anywhere, so it neither shows nor refutes the property.
-    """
-
-
 def find_untested(system: System, evidence: Mapping[int, BoundEvidence]) -> dict[str, str]:
     """Return the properties that the bound leaves undecided, each with the reason; `evidence` is by tree."""
     by_name: dict[str, list[tuple[Instance, BoundEvidence]]] = defaultdict(list)
     for tree, entry in evidence.items():
         by_name[system.instances[tree].name].append((system.instances[tree], entry))
-    return {name: reason for name, instances in by_name.items() if (reason := _explain_untested(instances))}
+    return {
+        name: reason for name, instances in by_name.items() if (reason := _explain_untested(name, instances))
+    }
 
 
-def _explain_untested(instances: list[tuple[Instance, BoundEvidence]]) -> str:
+def _explain_untested(property_name: str, instances: list[tuple[Instance, BoundEvidence]]) -> str:
     applicable = [(instance, evidence) for instance, evidence in instances if evidence.has_cause]
     if not applicable:
-        return f"the first condition of {instances[0][0].name} holds in no state within the bound"
+        return f"the first condition of {property_name} holds in no state within the bound"
     for instance, evidence in applicable:
         name = instance.label() if instance.args else instance.name
         if not evidence.has_goal:
