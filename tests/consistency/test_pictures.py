@@ -144,7 +144,7 @@ def test_the_lattice_links_levels_to_those_they_imply() -> None:
     implications = {"a": ("b",), "b": ("c",), "c": ("d",)}
     svg = render_lattice({"a": Verdict.VIOLATED, "c": Verdict.HOLDS, "d": Verdict.UNDECIDED}, implications)
     assert svg.count('class="implies"') == 2
-    assert [svg.count(f'class="level {kind}"') for kind in ("broken", "kept", "unknown")] == [1, 1, 1]
+    assert [svg.count(f'class="level {kind}"') for kind in ("violated", "holds", "undecided")] == [1, 1, 1]
 
 
 @pytest.mark.slow

@@ -165,8 +165,8 @@ def test_a_cycle_has_a_summary_and_then_its_edges() -> None:
     lines = str(verify(overlapping(["x=[] y+1"], ["y=[] x+1"]))).split("\n")
     assert lines[2:8] == [
         "process 0 (line 1) and process 1 (line 2) each read a version that the other overwrote.",
-        "  line 1       process 0    r(x) = [] append(y, 1)",
-        "  line 2       process 1    r(y) = [] append(x, 1)",
+        "  line 1       process 0    r(x) = []; append(y, 1)",
+        "  line 2       process 1    r(y) = []; append(x, 1)",
         "    line 1 before line 2: process 0 (line 1) read [] from key x, which lacks 1, "
         "appended by process 1 "
         "(line 2).",

@@ -38,8 +38,8 @@ def test_shows_only_the_relevant_micro_operations() -> None:
         [("r", "y", None), ("w", "x", 2)],
     )
     assert list_witness_lines(skewed) == [
-        "  line 1       process 0    r(x) = nil w(y, 1) and 38 others",
-        "  line 2       process 1    r(y) = nil w(x, 2)",
+        "  line 1       process 0    r(x) = nil; w(y, 1); and 38 others",
+        "  line 2       process 1    r(y) = nil; w(x, 2)",
     ]
     page = verify(skewed).to_html()
     assert page.count("and 38 others") >= 3, "in the cycle, on the bar, and in the list"
@@ -50,8 +50,8 @@ def test_selects_micro_operations_by_key_if_there_are_no_edges() -> None:
         *([("r", "x", None), *OTHERS[process * 19 :][:19], ("w", "x", process)] for process in (0, 1))
     )
     assert [line.split("   ")[-1].strip() for line in list_witness_lines(lost)] == [
-        "r(x) = nil w(x, 0) and 19 others",
-        "r(x) = nil w(x, 1) and 19 others",
+        "r(x) = nil; w(x, 0); and 19 others",
+        "r(x) = nil; w(x, 1); and 19 others",
     ]
 
 
@@ -63,7 +63,7 @@ def test_keeps_the_relevant_element_of_a_long_list() -> None:
         [("r", "x", long), ("r", "y", ())],
     )
     writer, _, reader = list_witness_lines(history)
-    assert "append(x, 1249) append(x, 1251)" in writer
+    assert "append(x, 1249); append(x, 1251)" in writer
     assert "1249 1250 1251" in reader
     assert max(map(len, (writer, reader))) < 400
 

@@ -79,9 +79,9 @@ def format_process(process: object) -> str:
 
 
 def format_call(operation: Operation, result_marker: str = "returned") -> str:
-    """Format a call and its result: `write 3`, `read returned 2`, `w(x, 1) r(y) = 2`."""
+    """Format a call and its result: `write 3`, `read returned 2`, `w(x, 1); r(y) = 2`."""
     if operation.micro:
-        return f"{' '.join(map(format_micro_operation, operation.micro))}{format_outcome(operation)}"
+        return f"{'; '.join(map(format_micro_operation, operation.micro))}{format_outcome(operation)}"
     key = "" if operation.key is None else f" on key {format_value(operation.key)}"
     argument = "" if operation.argument is None else f" {format_value(operation.argument)}"
     if operation.outcome != "ok":

@@ -195,7 +195,8 @@ class DependencyGraph:
         if not self.read_count:
             warnings.append("no read of a single key was checked; only predicate reads, if any, were")
         if partial:
-            warnings.append(f"{partial:,} of {plural(keys, 'key')} without a complete version order")
+            scope = f" on {partial:,} of {keys:,} keys" if keys > 1 else ""
+            warnings.append(f"no read shows the order of some writes{scope}")
         return warnings
 
 

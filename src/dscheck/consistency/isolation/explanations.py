@@ -57,7 +57,7 @@ class EdgeExplainer:
 
     def build_edge(self, step: Step) -> Edge:
         source, target, kind, key = step
-        key_value = None if kind in (16, 32) else self.history.values.value(key)
+        key_value = None if EDGE_KINDS[kind] in ("session", "real-time") else self.history.values.value(key)
         sentence, shown_by = self._explain(source, target, EDGE_KINDS[kind], key_value, key)
         explanation = format_dependency(self.history, source, target, sentence)
         return Edge(source, target, EDGE_KINDS[kind], explanation, key_value, shown_by)
@@ -75,29 +75,24 @@ class EdgeExplainer:
         self, source: int, target: int, kind: str, key: Any, code: int
     ) -> tuple[str, int | None]:
         first, second = self.history.operation(source), self.history.operation(target)
-        if (
-            kind == "ww"
-            and not self.is_set
-            and (observed := self._explain_ww_by_read(first, second, key, code))
-        ):
-            return observed
-        explanation = {
-            "session": self._explain_session,
-            "real-time": self._explain_real_time,
-            "wr": self._explain_wr,
-            "ww": self._explain_ww,
-            "rw": self._explain_rw,
-            "predicate": self._explain_predicate,
-        }[kind](first, second, key, code)
-        return f"{explanation}.", None
+        match kind:
+            case "session":
+                text = f"{self.format_name(source)} ran before {self.format_name(target)} in the same session"
+            case "real-time":
+                text = describe_real_time_order(self.history, source, target)
+            case "wr":
+                text = self._explain_wr(first, second, key)
+            case "ww":
+                if not self.is_set and (observed := self._explain_ww_by_read(first, second, key, code)):
+                    return observed
+                text = self._explain_ww(first, second, key)
+            case "rw":
+                text = self._explain_rw(first, second, key)
+            case _:
+                text = self._explain_predicate(first, second, key)
+        return f"{text}.", None
 
-    def _explain_session(self, first: Operation, second: Operation, key: Any, code: int) -> str:
-        return f"{self.format_name(first.row)} ran before {self.format_name(second.row)} in the same session"
-
-    def _explain_real_time(self, first: Operation, second: Operation, key: Any, code: int) -> str:
-        return describe_real_time_order(self.history, first.row, second.row)
-
-    def _explain_wr(self, first: Operation, second: Operation, key: Any, code: int) -> str:
+    def _explain_wr(self, first: Operation, second: Operation, key: Any) -> str:
         writer, reader = self.format_name(first.row), self.format_name(second.row)
         if self.is_set:
             return (
@@ -121,7 +116,7 @@ class EdgeExplainer:
                 )
         return f"{reader} read key {format_value(key)} after {writer} wrote it"
 
-    def _explain_ww(self, first: Operation, second: Operation, key: Any, code: int) -> str:
+    def _explain_ww(self, first: Operation, second: Operation, key: Any) -> str:
         first_name, second_name = self.format_name(first.row), self.format_name(second.row)
         if self.is_set:
             return (
@@ -156,7 +151,7 @@ class EdgeExplainer:
                     return f"{observed}, so {first_append} before {second_append}.", row
         return None
 
-    def _explain_rw(self, first: Operation, second: Operation, key: Any, code: int) -> str:
+    def _explain_rw(self, first: Operation, second: Operation, key: Any) -> str:
         reader, writer = self.format_name(first.row), self.format_name(second.row)
         if self.is_set:
             return (
@@ -185,7 +180,7 @@ class EdgeExplainer:
             f"which {writer} overwrote with {format_value(written[-1])}"
         )
 
-    def _explain_predicate(self, first: Operation, second: Operation, key: Any, code: int) -> str:
+    def _explain_predicate(self, first: Operation, second: Operation, key: Any) -> str:
         reader, writer = self.format_name(first.row), self.format_name(second.row)
         changed = list(iter_writes(second, key))
         new_value = f" to {format_value(changed[-1])}" if changed else ""

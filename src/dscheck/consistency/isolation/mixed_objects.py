@@ -12,7 +12,6 @@ from dataclasses import replace
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
@@ -28,7 +27,7 @@ from dscheck.consistency.level_result import LevelResult, append_doubts
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.transactions import find_obstacle
 from dscheck.consistency.operation_formatting import format_size
-from dscheck.histories.history import ADD, APPEND, DELETE, READ, SCAN, WRITE, History, MicroOperations
+from dscheck.histories.history import ADD, APPEND, DELETE, READ, SCAN, WRITE, History
 from dscheck.specifications.register import MultiRegister
 
 _UNIFORM_KINDS: Final = (LIST_KINDS, REGISTER_KINDS | {SCAN, DELETE}, frozenset({READ, ADD}))
@@ -147,11 +146,4 @@ def _split_by_object_kind(history: History) -> Iterator[History]:
         others = np.unique(micro.key[changes & (kind != change)])
         keys = np.setdiff1d(micro.key[kind == change], others)
         if len(keys) and (change == WRITE or not history.metadata.initial):
-            yield _select_micro_operations(history, np.isin(micro.key, keys) & (kind != SCAN))
-
-
-def _select_micro_operations(history: History, mask: npt.NDArray[np.bool_]) -> History:
-    micro = require_micro_operations(history)
-    offsets = np.concatenate([[0], np.cumsum(mask)])[micro.offsets]
-    selected = MicroOperations(offsets, micro.kind[mask], micro.key[mask], micro.value[mask])
-    return replace(history, micro=selected)
+            yield replace(history, micro=micro.select(np.isin(micro.key, keys) & (kind != SCAN)))

@@ -44,7 +44,8 @@ def render(history: History, witness: Witness) -> str:
     shown = elide_middle(list(enumerate(rows)))
     omitted = set(rows) - {row for _, row in shown if row is not None}
     boxes = {box.row: box for box in _lay_out_boxes(formatter, shown)}
-    boxes |= dict.fromkeys(omitted, boxes[_ELIDED_ROW]) if omitted else {}
+    for row in omitted:
+        boxes[row] = boxes[_ELIDED_ROW]
     left = min(box.x - box.width / 2 for box in boxes.values()) - 60
     top = min(box.y - box.height / 2 for box in boxes.values()) - 40
     width = max(box.x + box.width / 2 for box in boxes.values()) + 60 - left

@@ -1,81 +1,112 @@
-"""SVG Hasse diagram of the checked levels, stronger above weaker, coloured by verdict."""
+"""SVG Hasse diagram of the checked levels, stronger above weaker, coloured by verdict.
+
+The layout is layered (Sugiyama, Tagawa and Toda 1981). An edge gets a slot of its own in each row that it
+crosses, so it never passes behind a box.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass, field
+from itertools import pairwise
+from math import inf
+from statistics import fmean
 from typing import Final
 
 from dscheck.common.html.svg import element, text, text_width
-from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.implications import Implications, collect_implied
 
 _BOX_HEIGHT_PX: Final = 26
 _ROW_GAP_PX: Final = 34
 _COLUMN_GAP_PX: Final = 22
-_CSS_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.VIOLATED: "broken"}
+_MARGIN_PX: Final = 4
+_SWEEPS: Final = 4
 
 
-def render(verdicts: Mapping[str, Verdict], implications: Implications) -> str:
-    """Render the checked levels as SVG, with a line from each to those that it implies."""
-    direct = {name: _find_direct_successors(name, verdicts, implications) for name in verdicts}
+@dataclass(eq=False)
+class _Slot:
+    """The place of a level's box in a row, or of an edge that crosses the row."""
+
+    rank: int
+    width: float = 0.0
+    x: float = 0.0
+    """The centre, relative to the middle of the diagram."""
+    neighbours: list[_Slot] = field(default_factory=list)
+
+    @property
+    def top(self) -> int:
+        return self.rank * (_BOX_HEIGHT_PX + _ROW_GAP_PX) + _MARGIN_PX
+
+    @property
+    def bottom(self) -> int:
+        return self.top + _BOX_HEIGHT_PX
+
+
+def render(statuses: Mapping[str, str], implications: Implications) -> str:
+    """Render levels with their statuses, such as "holds", and a line from each to those that it implies."""
+    direct = {name: _find_direct_successors(name, statuses, implications) for name in statuses}
     ranks = _compute_ranks(direct)
-    rows: dict[int, list[str]] = {}
-    for name in verdicts:
-        rows.setdefault(ranks[name], []).append(name)
-    middle = max(sum(_measure_width(name) + _COLUMN_GAP_PX for name in row) for row in rows.values()) / 2
-    positions: dict[str, tuple[float, float]] = {}
-    for rank in sorted(rows):
-        names = sorted(rows[rank], key=lambda name: _compute_barycentre(name, direct, positions, middle))
-        x = middle - sum(_measure_width(name) + _COLUMN_GAP_PX for name in names) / 2
-        for name in names:
-            positions[name] = (
-                x + _measure_width(name) / 2 + _COLUMN_GAP_PX / 2,
-                rank * (_BOX_HEIGHT_PX + _ROW_GAP_PX) + 4.0,
-            )
-            x += _measure_width(name) + _COLUMN_GAP_PX
-    height = (max(rows) + 1) * (_BOX_HEIGHT_PX + _ROW_GAP_PX) - _ROW_GAP_PX + 8
-    lines = [
-        element(
-            "line",
-            x1=positions[name][0],
-            y1=positions[name][1] + _BOX_HEIGHT_PX,
-            x2=positions[weaker][0],
-            y2=positions[weaker][1],
-            class_="implies",
-        )
-        for name, all_weaker in direct.items()
-        for weaker in all_weaker
-    ]
+    boxes = {name: _Slot(ranks[name], width=text_width(name) + 24) for name in statuses}
+    slots = list(boxes.values())
+    edges = []
+    for name, all_weaker in direct.items():
+        for weaker in all_weaker:
+            crossings = [_Slot(rank) for rank in range(ranks[name] + 1, ranks[weaker])]
+            slots += crossings
+            edges.append([boxes[name], *crossings, boxes[weaker]])
+    _arrange(slots, edges)
+    width = 2 * (max(slot.x + slot.width / 2 for slot in slots) + _MARGIN_PX)
+    height = max(slot.bottom for slot in slots) + _MARGIN_PX
     return element(
         "svg",
-        *lines,
-        *(_render_box(name, verdicts[name], *positions[name]) for name in verdicts),
+        *map(_render_edge, edges),
+        *(_render_box(name, status, boxes[name]) for name, status in statuses.items()),
         class_="lattice",
-        width=2 * middle,
+        width=width,
         height=height,
-        viewBox=f"0 0 {2 * middle:.0f} {height}",
+        viewBox=f"{-width / 2:.0f} 0 {width:.0f} {height}",
         role="img",
         aria_label="consistency levels",
     )
 
 
-def _render_box(name: str, verdict: Verdict, x: float, y: float) -> str:
-    width = _measure_width(name)
+def _arrange(slots: list[_Slot], edges: list[list[_Slot]]) -> None:
+    """Set the x of each slot. Sorting each row by the mean x of the neighbours reduces crossings."""
+    for edge in edges:
+        for upper, lower in pairwise(edge):
+            upper.neighbours.append(lower)
+            lower.neighbours.append(upper)
+    rows: dict[int, list[_Slot]] = {}
+    for slot in sorted(slots, key=lambda slot: slot.rank):
+        rows.setdefault(slot.rank, []).append(slot)
+    for _ in range(_SWEEPS):
+        for row in rows.values():
+            row.sort(key=lambda slot: fmean(other.x for other in slot.neighbours) if slot.neighbours else inf)
+            row_width = sum(slot.width for slot in row) + _COLUMN_GAP_PX * (len(row) - 1)
+            left = -row_width / 2
+            for slot in row:
+                slot.x = left + slot.width / 2
+                left += slot.width + _COLUMN_GAP_PX
+
+
+def _render_edge(slots: list[_Slot]) -> str:
+    points = (f"{upper.x:.0f},{upper.bottom} {lower.x:.0f},{lower.top}" for upper, lower in pairwise(slots))
+    return element("polyline", points=" ".join(points), class_="implies")
+
+
+def _render_box(name: str, status: str, slot: _Slot) -> str:
+    left = slot.x - slot.width / 2
     return element(
         "g",
-        element("rect", x=x - width / 2, y=y, width=width, height=_BOX_HEIGHT_PX, rx=13),
-        text(name, x=x, y=y + 17, text_anchor="middle"),
-        class_=f"level {_CSS_CLASSES.get(verdict, 'unknown')}",
-        data_tip=f"{name}: {verdict}",
+        element("rect", x=left, y=slot.top, width=slot.width, height=_BOX_HEIGHT_PX, rx=13),
+        text(name, x=slot.x, y=slot.top + 17, text_anchor="middle"),
+        class_=f"level {status.replace(' ', '-')}",
+        data_tip=f"{name}: {status}",
     )
 
 
-def _measure_width(name: str) -> float:
-    return text_width(name) + 24
-
-
 def _find_direct_successors(
-    name: str, checked: Mapping[str, Verdict], implications: Implications
+    name: str, checked: Mapping[str, str], implications: Implications
 ) -> tuple[str, ...]:
     """Return the checked levels that a level implies with no other checked level between them."""
     nearest: dict[str, None] = {}
@@ -109,18 +140,3 @@ def _compute_ranks(direct: Mapping[str, tuple[str, ...]]) -> dict[str, int]:
     for name in direct:
         rank(name)
     return ranks
-
-
-def _compute_barycentre(
-    name: str,
-    direct: Mapping[str, tuple[str, ...]],
-    positions: Mapping[str, tuple[float, float]],
-    default: float,
-) -> float:
-    """Return the mean x of the levels that imply this one. Sorting by it reduces edge crossings."""
-    above = [
-        positions[stronger][0]
-        for stronger, weaker in direct.items()
-        if name in weaker and stronger in positions
-    ]
-    return sum(above) / len(above) if above else default

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.level_result import Edge, Witness
@@ -28,7 +28,13 @@ _MAX_MICRO_OPERATIONS: Final = 12
 _PARENTHESES: Final = re.compile(r"\([^()]*\)")
 """Parenthesised text holds locations and durations, never values."""
 
-Micro = tuple[str, Any, Any]
+
+class _Step(NamedTuple):
+    """A micro-operation."""
+
+    kind: str
+    key: Any
+    value: Any
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +58,7 @@ class WitnessFormatter:
         if len(full_text) <= max_chars:
             return full_text
         if operation.micro:
-            return f"{' '.join(self.format_micro_operations(row, max_chars, 0))}{format_outcome(operation)}"
+            return f"{'; '.join(self.format_micro_operations(row, max_chars, 0))}{format_outcome(operation)}"
         return abridge(full_text, max_chars, find_spans(full_text, self._collect_words(row)))
 
     def format_micro_operations(self, row: int, max_chars: int, max_count: int) -> list[str]:
@@ -70,23 +76,22 @@ class WitnessFormatter:
         others = len(operation.micro) - len(shown)
         return [*texts, f"and {plural(others, 'other')}"] if others else texts
 
-    def _select_relevant(self, operation: Operation, words: set[str]) -> Sequence[Micro]:
+    def _select_relevant(self, operation: Operation, words: set[str]) -> Sequence[_Step]:
         """Return the scans and the micro-operations on the witness's keys; of many, those with its values."""
         witness_keys = [self.key, *(edge.key for edge in self._find_edges(operation.row))]
         # a (set, element) pair
         witness_keys += [key[0] for key in witness_keys if isinstance(key, tuple) and key]
         keys = {format_value(key) for key in witness_keys if key is not None}
-        relevant = [step for step in operation.micro if step[0] == "scan" or format_value(step[1]) in keys]
-        relevant = relevant or [
-            step for step in operation.micro if _split_words(format_value(step[1])) <= words
-        ]
+        steps = [_Step(*step) for step in operation.micro]
+
+        def is_mentioned(value: Any) -> bool:
+            return _split_words(format_value(value)) <= words
+
+        relevant = [step for step in steps if step.kind == "scan" or format_value(step.key) in keys]
+        relevant = relevant or [step for step in steps if is_mentioned(step.key)]
         if len(relevant) > _MAX_MICRO_OPERATIONS:
-            relevant = [
-                step
-                for step in relevant
-                if step[0] in ("r", "scan") or _split_words(format_value(step[2])) <= words
-            ]
-        return relevant or operation.micro[:_MAX_MICRO_OPERATIONS]
+            relevant = [step for step in relevant if step.kind in ("r", "scan") or is_mentioned(step.value)]
+        return relevant or steps[:_MAX_MICRO_OPERATIONS]
 
     def _collect_words(self, row: int) -> set[str]:
         """Return the words of all sentences about an operation."""

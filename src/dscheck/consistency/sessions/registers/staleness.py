@@ -116,7 +116,10 @@ def _compute_curve(lower: IntArray, upper: IntArray) -> list[tuple[int, float, f
 
 
 def format_measures(measures: Mapping[str, Any]) -> Iterator[str]:
-    """Format the staleness for the terminal: two lines per measure, or just the bound for sets."""
+    """Format the staleness for the terminal: two lines per measure, or just the bound for sets.
+
+    Quantiles that equal the maximum are left out.
+    """
     if "staleness" not in measures and measures.get("enough_t") is not None:
         yield f"stale by time: at most {format_span(measures['enough_t'])}"
     for measure, distribution in measures.get("staleness", {}).items():
@@ -128,11 +131,14 @@ def format_measures(measures: Mapping[str, Any]) -> Iterator[str]:
         reads = plural(distribution["reads"], "read")
         yield f"stale by {measure}: {share} of {reads} (95 % confidence: {confidence})"
         format_lag = format_span if measure == "time" else str
-        parts = [
-            f"{100 * float(name):g} %: {_format_range(quantile['between'], format_lag)}"
-            for name, quantile in distribution["quantiles"].items()
-        ]
-        yield f"  quantiles {', '.join(parts)}; maximum {_format_range(distribution['most'], format_lag)}"
+        maximum = _format_range(distribution["most"], format_lag)
+        parts = []
+        for name, quantile in distribution["quantiles"].items():
+            lag = _format_range(quantile["between"], format_lag)
+            if lag != maximum:
+                parts.append(f"p{100 * float(name):g} {lag}")
+        parts.append(f"maximum {maximum}")
+        yield f"  lag: {', '.join(parts)}"
 
 
 def format_percent(share: float) -> str:
