@@ -40,7 +40,7 @@ def test_lines_list_each_part():
     guesses = (Guess("format", "csv", "--format"), *(Guess(*pair, "--columns") for pair in ("ab", "cd")))
     account = Account(guesses=guesses, assumptions=("no crashes",)) + CHECKED + HIDING
     assert [line.text for line in account.lines()] == [
-        "  read as   csv (format); a=b, c=d (columns)",
+        "  read as   csv; a=b, c=d (override with format, columns)",
         "  left out  2 rows (no key)",
         "  checked   3 operations: 2 ok, 1 failed",
         "  assumed   no crashes",

@@ -59,7 +59,7 @@ def test_histories_get_the_listed_verdicts(tmp_path: Path) -> None:
     with chdir(tmp_path):
         for topic, arguments, verdict in rows:
             assert dscheck(*arguments).exit_code == (verdict == "violated"), topic
-        assert "sorted-set (--model)" in dscheck("verify", "scores.jsonl").output
+        assert "; sorted-set" in dscheck("verify", "scores.jsonl").output
 
 
 def test_catalogue_commands_succeed() -> None:

@@ -42,7 +42,7 @@ def test_prints_the_statistics(table: Path) -> None:
         "  x          4  ##############################",
         "  y          1  ########",
         "  read as   process=process, function=function, key=key, argument=argument, result=result, "
-        "outcome=outcome, invoked=start_ms, returned=end_ms (--columns)",
+        "outcome=outcome, invoked=start_ms, returned=end_ms (override with --columns)",
     ]
 
 

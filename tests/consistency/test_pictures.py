@@ -15,7 +15,6 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness
 from dscheck.consistency.reports import cycle, timeline
 from dscheck.consistency.reports.lattice import render as render_lattice
-from dscheck.consistency.reports.page import render_page
 from dscheck.consistency.reports.staleness_chart import draw
 from dscheck.consistency.reports.timeline import select_rows
 from dscheck.consistency.sessions.registers.staleness import format_percent
@@ -89,7 +88,7 @@ def build_write_skew() -> Verification:
 
 
 def test_the_page_fetches_nothing_and_escapes_everything() -> None:
-    text = render_page(build_stale_read(200))
+    text = build_stale_read(200).to_html()
     assert not re.search(r"(src|href)\s*=|@import|url\(\s*['\"]?(http|//)", text)
     assert "<4>" not in text
     assert "a read of &lt;4&gt; began" in text
@@ -97,14 +96,14 @@ def test_the_page_fetches_nothing_and_escapes_everything() -> None:
 
 
 def test_a_million_operations_still_fit_a_small_page() -> None:
-    text = render_page(build_stale_read(1_000_000))
+    text = build_stale_read(1_000_000).to_html()
     assert len(text.encode()) < 200_000
     assert 'class="bar stuck ok"' in text
 
 
 def test_shows_all_witness_operations_and_possible_states() -> None:
     result = build_stale_read(200)
-    text = render_page(result)
+    text = result.to_html()
     witness = result.level_results[0].anomalies[0].witness
     shown = {int(row) for row in re.findall(r'data-row="(\d+)"', text)}
     assert shown >= {*witness.operations, *witness.order}
@@ -123,7 +122,7 @@ def test_an_indeterminate_operation_extends_to_the_right_edge() -> None:
     builder.respond(again)
     history = builder.build()
     assert history.returned[0] == NEVER
-    text = render_page(wrap_witness(history, Witness(operations=(0, 1, 2), sentence="")))
+    text = wrap_witness(history, Witness(operations=(0, 1, 2), sentence="")).to_html()
     bars = re.findall(
         r'<g class="bar proof (\w+)"[^>]*><rect x="([\d.]+)" y="([\d.]+)" width="([\d.]+)"', text
     )
@@ -133,7 +132,7 @@ def test_an_indeterminate_operation_extends_to_the_right_edge() -> None:
 
 
 def test_a_cycle_is_rendered_with_its_sentences() -> None:
-    text = render_page(build_write_skew())
+    text = build_write_skew().to_html()
     assert text.count('class="edge rw"') == 2
     assert text.count("<details><summary><b") == 2
     assert "T0 read [] of x, which lacks 2, appended by T1" in text
@@ -142,7 +141,7 @@ def test_a_cycle_is_rendered_with_its_sentences() -> None:
 def test_the_lattice_links_levels_to_those_they_imply() -> None:
     """An unchecked level does not disconnect its neighbours, and transitive edges are omitted."""
     implications = {"a": ("b",), "b": ("c",), "c": ("d",)}
-    svg = render_lattice({"a": Verdict.VIOLATED, "c": Verdict.HOLDS, "d": Verdict.UNDECIDED}, implications)
+    svg = render_lattice({"a": "violated", "c": "holds", "d": "undecided"}, implications)
     assert svg.count('class="implies"') == 2
     assert [svg.count(f'class="level {kind}"') for kind in ("violated", "holds", "undecided")] == [1, 1, 1]
 
@@ -153,7 +152,7 @@ def test_the_lattice_links_levels_to_those_they_imply() -> None:
     ("dark", "bad", "paper"), [(False, "#c0332b", "#fbfbf9"), (True, "#ff8a80", "#14171c")]
 )
 def test_the_violation_is_scrolled_into_view(tmp_path: Path, dark: bool, bad: str, paper: str) -> None:
-    picture = screenshot(render_page(build_stale_read(100_000)), tmp_path, dark=dark)
+    picture = screenshot(build_stale_read(100_000).to_html(), tmp_path, dark=dark)
     assert match_colour(picture, paper).mean() > 0.2, "the page has its background"
     below_the_words = match_colour(picture, bad)[300:]
     columns = np.flatnonzero(below_the_words.sum(axis=0) >= 2)
@@ -164,7 +163,7 @@ def test_the_violation_is_scrolled_into_view(tmp_path: Path, dark: bool, bad: st
 @pytest.mark.slow
 @needs_browser
 def test_opposite_arrows_of_a_cycle_do_not_overlap(tmp_path: Path) -> None:
-    picture = screenshot(render_page(build_write_skew()), tmp_path)
+    picture = screenshot(build_write_skew().to_html(), tmp_path)
     boxes = np.flatnonzero(match_colour(picture, "#e6ecf5").sum(axis=0) > 20)
     [gap] = np.flatnonzero(np.diff(boxes) > 60)
     between = match_colour(picture[:, boxes[gap] + 4 : boxes[gap + 1] - 4], "#c0332b", 30)

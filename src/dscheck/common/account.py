@@ -167,17 +167,20 @@ class Account:
 
     def rows(self) -> Iterator[tuple[str, str]]:
         """Yield a title and a text for each part that is not empty, except the doubts."""
-        guessed = (
-            ", ".join(map(str, same)) + (f" ({_format_override(option)})" if option else "")
-            for option, same in groupby(self.guesses, lambda one: one.override)
-        )
         parts = {
-            "read as": guessed,
+            "read as": [self._format_guesses()],
             "left out": map(str, self.left_out),
             "checked": map(str, self.exercised),
             "assumed": self.assumptions,
         }
         yield from ((title, text) for title, texts in parts.items() if (text := "; ".join(texts)))
+
+    def _format_guesses(self) -> str:
+        """Return `csv; process=client (override with --format, --columns)`."""
+        groups = groupby(self.guesses, lambda one: one.override)
+        text = "; ".join(", ".join(map(str, guesses)) for _, guesses in groups)
+        options = dict.fromkeys(_format_override(one.override) for one in self.guesses if one.override)
+        return f"{text} (override with {', '.join(options)})" if options else text
 
     def doubt_rows(self) -> Iterator[tuple[str, str]]:
         """Yield a title and a text for each doubt, with its remedy."""

@@ -60,6 +60,8 @@ NAMES: Final[Mapping[Family, tuple[str, ...]]] = {
     Family.DELIVERIES: deliveries.LEVELS,
     Family.REPLICATION: replication.LEVELS,
 }
+MEASURING_LEVELS: Final = ("bounded-staleness",)
+"""Levels that every history satisfies if no bound is given: they only measure."""
 IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
     **isolation_levels.IMPLICATIONS,
     **timestamps.IMPLICATIONS,

@@ -9,12 +9,14 @@ from typing import Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account
-from dscheck.common.formatting import plural
+from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import VERIFICATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.common.version import version
+from dscheck.consistency.caveats.excuses import find_excuse
 from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
@@ -25,16 +27,18 @@ from dscheck.consistency.level_result import (
     merge_accounts,
     undecided_if_holds,
 )
-from dscheck.consistency.levels import list_implied, resolve
-from dscheck.consistency.reports import terminal
+from dscheck.consistency.levels import MEASURING_LEVELS, list_implied, resolve
+from dscheck.consistency.reports import level_table
+from dscheck.consistency.reports.anomaly_groups import AnomalyGroup, group_anomalies
+from dscheck.consistency.reports.evidence import format_evidence
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
+from dscheck.histories.errors import shorten_words
 from dscheck.histories.history import History, NodeFailure
 from dscheck.histories.sources.files import describe_progress
 
-SCHEMA: Final = VERIFICATION.schema
-"""The version of the `to_json` format. A change that would mislead old readers gets a new number."""
-
+CRASH_FREE: Final = "crash-free"
+"""It is listed among the levels only if it is violated, and then always decides the verdict."""
 
 _FORMER_FIELDS: Final = {
     "left_out": "omitted_operations",
@@ -104,7 +108,7 @@ class Verification(Outcome):
     @property
     def verdict(self) -> Verdict:
         """Violated if a requested level is violated; holds only if all requested levels hold."""
-        verdicts = {result.verdict for result in self.level_results if result.level in self.requested_levels}
+        verdicts = {result.verdict for result in self._requested}
         for worst in (Verdict.INVALID, Verdict.VIOLATED):
             if worst in verdicts:
                 return worst
@@ -127,9 +131,13 @@ class Verification(Outcome):
         violated = set(self.weakest_violated)
         return tuple(name for name in self._list_undecided() if not list_implied(name) & violated)
 
+    @property
+    def _requested(self) -> list[LevelResult]:
+        return [result for result in self.level_results if result.level in self.requested_levels]
+
     def _list_undecided(self) -> list[str]:
         names = (result.level for result in self.filter_by_verdict(Verdict.UNDECIDED))
-        return [name for name in names if name not in terminal.MEASURING_LEVELS]
+        return [name for name in names if name not in MEASURING_LEVELS]
 
     @aliases.keywords({"promise": "level"})
     def level_result(self, level: str) -> LevelResult:
@@ -151,23 +159,89 @@ class Verification(Outcome):
         return (result for result in self.level_results if result.verdict is verdict)
 
     def sentence(self) -> str:
-        return terminal.format_headline(self)
+        name, requested = self.history.name, join_with_and(self.requested_levels)
+        if self.abort_reason:
+            return f"{name} is undecided: {self.abort_reason}"
+        if self.verdict is Verdict.HOLDS:
+            return f"{name} is {requested}"
+        if self.verdict is Verdict.VIOLATED:
+            violated = [result.level for result in self._requested if result.verdict is Verdict.VIOLATED]
+            # the first level may still hold
+            verb = "is not" if self.requested_levels[0] in violated else "violates"
+            return f"{name} {verb} {join_with_and(violated)}"
+        if reason := find_excuse(self._requested) or self.account.obstacle:
+            return f"{name} is undecided: {reason}"
+        return f"{name} is undecided: the check could not determine whether it is {requested}"
+
+    def report(self, *, verbose: bool = False) -> Report:
+        """Return the verdict, the evidence, the account and the levels.
+
+        Without `verbose`, the levels that were not requested are only counted.
+        """
+        if self.abort_reason:
+            return Report(self.sentence(), self.verdict, [])
+        groups = group_anomalies(self.level_results)
+        evidence = format_evidence(self.history, groups)
+        # An obstacle in the account makes all levels undecided alike, unless an anomaly was found.
+        do_levels_matter = groups or find_excuse(self._requested) or not self.account.obstacle
+        levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
+        blocks: list[Block] = [
+            Figure(lambda: self._draw_anomalies(groups), [Preformatted(evidence)]),
+            Facts(self._list_facts(verbose=verbose)),
+            Figure(self._draw_levels, [Preformatted(levels)]),
+        ]
+        return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
+
+    def _list_facts(self, *, verbose: bool) -> list[Fact]:
+        facts = self.account.facts()
+        if not self.account.strict:  # otherwise the warnings are among the doubts
+            # A violation does not depend on the caveats of other levels.
+            is_brief = self.verdict is Verdict.VIOLATED and not verbose
+            facts += map(
+                Fact.warning, level_table.list_warnings(self._requested if is_brief else self.level_results)
+            )
+        return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
+
+    def _format_levels(self, *, verbose: bool) -> Iterator[Line]:
+        shown = self.level_results if verbose else self._requested
+        yield from level_table.format_levels(shown, self.requested_levels)
+        if not verbose:
+            others = [result for result in self.level_results if result.level not in self.requested_levels]
+            yield from level_table.summarise_others(others)
+        elif len(shown) > 1:
+            yield from level_table.format_extremes(
+                "strongest satisfied", self.strongest_satisfied, self.undecided_stronger, shown
+            )
+            if self.undecided_weaker:  # otherwise the anomalies show it
+                yield from level_table.format_extremes(
+                    "weakest violated", self.weakest_violated, self.undecided_weaker, shown
+                )
+        if not self.remarks:
+            yield from level_table.suggest_snapshot_isolation(self.level_results)
+
+    def _draw_anomalies(self, groups: Sequence[AnomalyGroup]) -> str:
+        from dscheck.consistency.reports.page import render_anomalies  # seldom needed
+
+        return render_anomalies(self.history, groups)
+
+    def _draw_levels(self) -> str:
+        from dscheck.consistency.reports.page import render_levels  # seldom needed
+
+        return render_levels(self.level_results)
 
     def lines(self, *, verbose: bool = False) -> Iterator[Line]:
         """Yield the report for a terminal; with `verbose`, it has a table of all levels."""
-        return terminal.format_report(self)
+        return render_lines(self.report(verbose=verbose))
 
     def to_html(self) -> str:
-        # imported lazily: most results are never rendered
-        from dscheck.consistency.reports.page import render_page
+        from dscheck.common.report.html import render_page  # seldom needed
 
-        return render_page(self)
+        return render_page(self.report(verbose=True), "dscheck.consistency.reports")
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data for `json.dump`; see docs/reference/verification-json.md."""
         return {
-            "schema": SCHEMA,
-            "dscheck": version(),
+            **VERIFICATION.header(self.verdict, self.warnings),
             "history": {
                 "name": self.history.name,
                 "format": self.history.format,
@@ -175,10 +249,7 @@ class Verification(Outcome):
                 "datatype": self.datatype,
             },
             "asked": list(self.requested_levels),
-            "verdict": str(self.verdict),
-            "exit_code": self.exit_code,
             "sentence": self.sentence(),
-            "warnings": list(self.warnings),
             "account": self.account.to_json(),
             "strongest_kept": list(self.strongest_satisfied),
             "weakest_broken": list(self.weakest_violated),
@@ -233,11 +304,8 @@ def _encode_json(value: Any) -> Any:
     return value.hex() if isinstance(value, bytes) else value
 
 
-CRASH_FREE: Final = "crash-free"
-"""It is listed among the levels only if it is violated, and then always decides the verdict."""
-
-
 def report_node_failures(failures: Sequence[NodeFailure]) -> LevelResult:
+    """Return the result for the nodes of a recorded run that exited by themselves, or did not come back."""
     first, *others = failures
     log = [f"log: {line}" for line in first.log.splitlines()] or ["its log is empty"]
     details = (*log, *(other.sentence for other in others))

@@ -33,11 +33,11 @@ from dscheck.consistency.level_result import (
     describe_abort,
 )
 from dscheck.consistency.levels import (
+    MEASURING_LEVELS,
     select_strongest,
     select_weakest,
 )
 from dscheck.consistency.out_of_core.verify import verify_out_of_core
-from dscheck.consistency.reports.terminal import MEASURING_LEVELS
 from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes

@@ -69,6 +69,15 @@ def excuse(result: LevelResult, cause: str, *, is_accepted: bool) -> LevelResult
     return undecided_if_violated(result, f"{EXCUSED} {cause}")
 
 
+def find_excuse(results: Iterable[LevelResult]) -> str:
+    """Return the first reason that `excuse` gave for these results, without the remedy; empty if none."""
+    for result in results:
+        if EXCUSED in result.covered:
+            reason, _, _ = result.covered[result.covered.index(EXCUSED) :].partition("; ")
+            return reason
+    return ""
+
+
 def select_violated(results: Iterable[LevelResult]) -> dict[str, LevelResult]:
     return {result.level: result for result in results if result.verdict is Verdict.VIOLATED}
 

@@ -8,8 +8,7 @@ from typing import Final, NamedTuple
 from dscheck.common.html.svg import element, text, text_width
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.operation_formatting import format_transaction
-from dscheck.consistency.reports.terminal import elide_middle
-from dscheck.consistency.reports.witness_formatting import WitnessFormatter
+from dscheck.consistency.reports.witness_formatting import WitnessFormatter, elide_middle
 from dscheck.histories.history import History
 
 _LINE_HEIGHT_PX: Final = 16

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dscheck.common.junit import Case, render_suite
+from dscheck.common.report.junit import render_suite
+from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.verification import Verification
 
@@ -10,8 +11,8 @@ from dscheck.consistency.verification import Verification
 def render_junit(result: Verification) -> str:
     """Return the file's text. An undecided level is an error, never a success."""
     names = result.requested_levels or ("verify",)  # a limit can end the run before a level is chosen
-    cases = (Case(name, _find_problem(result, name), result.account) for name in names)
-    return render_suite(result.history.name, result.seconds, cases, str(result))
+    checks = (Check(name, _find_problem(result, name), result.account.facts()) for name in names)
+    return render_suite(result.report(verbose=True), checks, result.history.name, result.seconds)
 
 
 def _find_problem(result: Verification, level: str) -> tuple[str, str] | None:

@@ -70,6 +70,10 @@ def render(statuses: Mapping[str, str], implications: Implications) -> str:
     )
 
 
+def get_css_class(status: str) -> str:
+    return f"level {status.replace(' ', '-')}"
+
+
 def _arrange(slots: list[_Slot], edges: list[list[_Slot]]) -> None:
     """Set the x of each slot. Sorting each row by the mean x of the neighbours reduces crossings."""
     for edge in edges:
@@ -100,7 +104,7 @@ def _render_box(name: str, status: str, slot: _Slot) -> str:
         "g",
         element("rect", x=left, y=slot.top, width=slot.width, height=_BOX_HEIGHT_PX, rx=13),
         text(name, x=slot.x, y=slot.top + 17, text_anchor="middle"),
-        class_=f"level {status.replace(' ', '-')}",
+        class_=get_css_class(status),
         data_tip=f"{name}: {status}",
     )
 

@@ -1,85 +1,71 @@
-"""Rendering of a verification as one self-contained HTML page of bounded size."""
+"""The sections of a verification's HTML page: the anomalies with their diagrams, and the levels."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from html import escape
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from dscheck.common.formatting import plural
-from dscheck.common.html.document import document
-from dscheck.common.verdict import Verdict
+from dscheck.common.report.html import render_block
+from dscheck.common.report.tree import Row, Table
 from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.consistency.levels import IMPLICATIONS
 from dscheck.consistency.reports import cycle, lattice, timeline
-from dscheck.consistency.reports.anomaly_groups import AnomalyGroup, group_anomalies
-from dscheck.consistency.reports.staleness_chart import draw
-from dscheck.consistency.reports.terminal import (
-    VACUOUS_NOTE,
-    elide_middle,
+from dscheck.consistency.reports.anomaly_groups import AnomalyGroup
+from dscheck.consistency.reports.evidence import (
+    describe_states,
     format_consequences,
     format_title,
-    is_measurement,
-    is_vacuous,
+    repeats_headline,
     split_repeats,
 )
+from dscheck.consistency.reports.level_table import MEASURED, STATUS_ROLES, describe_coverage, get_status
+from dscheck.consistency.reports.staleness_chart import draw
 from dscheck.consistency.reports.timeline import select_rows
-from dscheck.consistency.reports.witness_formatting import WitnessFormatter
+from dscheck.consistency.reports.witness_formatting import WitnessFormatter, elide_middle
 from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.histories.history import History
 
-if TYPE_CHECKING:
-    from dscheck.consistency.verification import Verification
-
 _MAX_DIAGRAMS: Final = 8
 """The number of anomaly groups that get diagrams. The others are only listed."""
-_CSS_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.VIOLATED: "broken", Verdict.UNDECIDED: "unknown"}
 
 
-def render_page(result: Verification) -> str:
-    groups, repeats = split_repeats(group_anomalies(result.level_results))
-    parts = [
-        *_render_header(result),
-        *(part for group in groups[:_MAX_DIAGRAMS] for part in _render_group(result.history, group)),
-        *_render_remaining([*groups[_MAX_DIAGRAMS:], *repeats]),
-        *(f'<p class="warning">{escape(text)}</p>' for text in result.warnings),
-        *_render_levels(result),
-        *(part for entry in result.level_results for part in _render_staleness(entry)),
-    ]
-    return document(result.sentence(), parts, __package__)
+def render_anomalies(history: History, groups: Sequence[AnomalyGroup]) -> str:
+    distinct, repeats = split_repeats(groups)
+    parts = [part for group in distinct[:_MAX_DIAGRAMS] for part in _render_group(history, group)]
+    parts += _render_remaining([*distinct[_MAX_DIAGRAMS:], *repeats])
+    return "\n".join(parts)
 
 
-def _render_header(result: Verification) -> Iterator[str]:
-    kind = _CSS_CLASSES.get(result.verdict, "broken")
-    yield f'<header class="{kind}"><h1>{escape(result.sentence())}</h1>{result.account.to_html()}</header>'
-    yield from (f"<p>{escape(text)}</p>" for text in result.remarks)
-
-
-def _render_levels(result: Verification) -> Iterator[str]:
-    verdicts = {entry.level: entry.verdict for entry in result.level_results if not is_measurement(entry)}
-    if len(verdicts) > 2:
-        diagram = lattice.render(verdicts, IMPLICATIONS)
-        yield f'<section><h2>Levels</h2><div class="wide">{diagram}</div>'
-        yield '<p class="key"><i class="kept"></i> holds <i class="broken"></i> violated '
-        yield '<i class="unknown"></i> undecided; a level implies those linked below it</p></section>'
-        yield "<section><details><summary>Each level, and how it was checked</summary>"
+def render_levels(results: Sequence[LevelResult]) -> str:
+    statuses = {result.level: get_status(result) for result in results if get_status(result) != MEASURED}
+    rows = [_build_row(result) for result in results]
+    table = render_block(Table(("level", "verdict", "covered", "algorithm"), rows))
+    if len(statuses) > 2:
+        parts = list(_render_lattice(statuses))
+        details = "<details><summary>Each level, and how it was checked</summary>"
     else:
-        yield "<section><details open><summary>How it was checked</summary>"
-    yield "<table><thead><tr><th>level<th>verdict<th>covered<th>algorithm</tr></thead><tbody>"
-    yield from map(_render_level_row, result.level_results)
-    yield "</tbody></table></details></section>"
+        parts = []
+        details = "<details open><summary>How it was checked</summary>"
+    parts.append(f"<section>{details}{table}</details></section>")
+    for result in results:
+        parts += _render_staleness(result)
+    return "\n".join(parts)
 
 
-def _render_level_row(result: LevelResult) -> str:
+def _render_lattice(statuses: dict[str, str]) -> Iterator[str]:
+    yield f'<section><h2>Levels</h2><div class="wide">{lattice.render(statuses, IMPLICATIONS)}</div>'
+    used = [status for status in reversed(STATUS_ROLES) if status in statuses.values()]
+    legend = " ".join(f'<i class="{lattice.get_css_class(status)}"></i> {status}' for status in used)
+    yield f'<p class="key">{legend}; a level implies those linked below it</p></section>'
+
+
+def _build_row(result: LevelResult) -> Row:
+    status = get_status(result)
     method = f"follows from {result.implied_by}" if result.implied_by else result.algorithm
-    kind = "measured" if is_measurement(result) else _CSS_CLASSES.get(result.verdict, "broken")
-    status = "measured" if is_measurement(result) else str(result.verdict)
-    covered = f"{VACUOUS_NOTE}; {result.covered}" if is_vacuous(result) else result.covered
-    return (
-        f'<tr class="{kind}"><th>{escape(result.level)}'
-        f"<td>{status}<td>{escape(covered)}<td>{escape(method)}</tr>"
-    )
+    return Row((result.level, status, describe_coverage(result), method), STATUS_ROLES[status])
 
 
 def _render_staleness(result: LevelResult) -> Iterator[str]:
@@ -120,9 +106,10 @@ def _render_group(history: History, group: AnomalyGroup) -> Iterator[str]:
         yield f'<div class="wide centred">{timeline.render(history, witness, rows)}</div>'
     if missing := len({*witness.operations, *witness.stuck} - set(rows)):
         yield f'<p class="note">{plural(missing, "operation")} of the witness are not shown.</p>'
-    if witness.states:
-        yield f"<p>Possible states before the impossible operation: {escape(', '.join(witness.states))}</p>"
-    yield f'<p class="note">It {escape(format_consequences(group))}.</p>'
+    if witness.stuck and witness.states:
+        yield f"<p>{escape(describe_states(history, witness))}</p>"
+    if not repeats_headline(group) or group.primary.count > 1:
+        yield f'<p class="note">This anomaly {escape(format_consequences(group))}.</p>'
     yield from _render_list("Related anomalies", group.anomalies[1:])
     yield "</section>"
 

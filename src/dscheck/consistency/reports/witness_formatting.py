@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.level_result import Edge, Witness
@@ -21,6 +21,8 @@ from dscheck.consistency.operation_formatting import (
 )
 from dscheck.histories.history import History, Operation
 
+_Item = TypeVar("_Item")
+_MAX_CYCLE_STEPS: Final = 12
 _LINE_CHARS: Final = 160
 """The approximate width of one operation."""
 _MAX_MICRO_OPERATIONS: Final = 12
@@ -101,6 +103,14 @@ class WitnessFormatter:
 
     def _find_edges(self, row: int) -> list[Edge]:
         return [edge for edge in self.witness.edges if row in (edge.source, edge.target, edge.shown_by)]
+
+
+def elide_middle(numbered: Sequence[tuple[int, _Item]]) -> list[tuple[int, _Item | None]]:
+    """Keep at most `_MAX_CYCLE_STEPS` items, replacing the middle with (number omitted, None)."""
+    if len(numbered) <= _MAX_CYCLE_STEPS:
+        return list(numbered)
+    half = _MAX_CYCLE_STEPS // 2
+    return [*numbered[:half], (len(numbered) - _MAX_CYCLE_STEPS + 1, None), *numbered[-half + 1 :]]
 
 
 def _split_words(text: str) -> set[str]:

@@ -1,0 +1,115 @@
+"""The evidence in a text report: the anomalies, with the operations of their witnesses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.text import Line
+from dscheck.consistency.level_result import Witness
+from dscheck.consistency.operation_formatting import format_location, format_value
+from dscheck.consistency.reports.anomaly_groups import AnomalyGroup
+from dscheck.consistency.reports.witness_formatting import WitnessFormatter, elide_middle
+from dscheck.histories.errors import shorten_words
+from dscheck.histories.history import History
+
+_MAX_EXPLAINED_GROUPS = 3
+"""This many anomaly groups are shown with their witnesses, as many again in one sentence; the rest by name.
+"""
+_WITNESS_END_OPERATIONS = 6
+"""The number of operations shown at each end of a long witness."""
+
+
+def format_evidence(history: History, groups: Sequence[AnomalyGroup]) -> list[Line]:
+    """Show the groups that violate a new level with their witnesses, and one line for each other kind."""
+    distinct, repeats = split_repeats(groups)
+    explained = [group for group in distinct if group.breaks_new_level][:_MAX_EXPLAINED_GROUPS]
+    paragraphs = [list(_explain_group(history, group)) for group in explained]
+    paragraphs.append(list(_list_other_groups(distinct[len(explained) :], repeats)))
+    lines: list[Line] = []
+    for paragraph in paragraphs:
+        if lines and paragraph:
+            lines.append(Line("plain", ""))
+        lines += (Line(line.role, shorten_words(line.text)) for line in paragraph)
+    return lines
+
+
+def _list_other_groups(others: Sequence[AnomalyGroup], repeats: Sequence[AnomalyGroup]) -> Iterator[Line]:
+    for group in others[:_MAX_EXPLAINED_GROUPS]:
+        yield Line("plain", f"also {format_title(group)}: {group.primary.witness.sentence}")
+    if more := others[_MAX_EXPLAINED_GROUPS:]:
+        yield Line("plain", f"also {join_with_and(map(format_title, more))}")
+    if repeats:
+        yield Line("plain", f"and {_summarise_repeats(repeats)}")
+
+
+def split_repeats(groups: Sequence[AnomalyGroup]) -> tuple[list[AnomalyGroup], list[AnomalyGroup]]:
+    """Split off the repeats: the groups that violate no new level and are not the first of their kind."""
+    first_of_kind = {format_title(group): group for group in reversed(groups)}
+    distinct = [
+        group for group in groups if group.breaks_new_level or first_of_kind[format_title(group)] is group
+    ]
+    return distinct, [group for group in groups if group not in distinct]
+
+
+def _summarise_repeats(repeats: Sequence[AnomalyGroup]) -> str:
+    """Return `2 more of the same kind`, with the keys if each key is checked separately."""
+    if not repeats[0].primary.name.startswith("not ") or repeats[0].primary.key is None:
+        return f"{len(repeats):,} more of the same kind"
+    count = sum(group.primary.count for group in repeats)
+    keys = join_with_and(f"key {format_value(group.primary.key)}" for group in repeats)
+    return f"{count:,} more of the same kind, {'on' if count == len(repeats) else 'such as on'} {keys}"
+
+
+def _explain_group(history: History, group: AnomalyGroup) -> Iterator[Line]:
+    """Show the explanation, the witness's operations and the violated levels."""
+    witness = group.primary.witness
+    yield Line("bad", f"{witness.sentence.removesuffix('.')}.")
+    first, last = group.operations[:_WITNESS_END_OPERATIONS], group.operations[_WITNESS_END_OPERATIONS:]
+    formatter = WitnessFormatter(history, witness, group.primary.key)
+    yield from (Line("step", f"  {formatter.format_line(row)}") for row in first)
+    if len(last) > _WITNESS_END_OPERATIONS:
+        yield Line("note", f"  then {plural(len(last) - _WITNESS_END_OPERATIONS, 'operation')}, not shown")
+    yield from (Line("step", f"  {formatter.format_line(row)}") for row in last[-_WITNESS_END_OPERATIONS:])
+    steps = witness.edges if len(witness.edges) > 1 else ()  # the sentence above covers a single edge
+    for _, edge in elide_middle(list(enumerate(steps))):
+        yield Line("plain", f"    {'...' if edge is None else edge.sentence}")
+    yield from (Line("plain", f"  {text}") for text in witness.details)
+    if witness.stuck and not all(state in witness.sentence for state in witness.states):
+        yield Line("plain", f"  {describe_states(history, witness)}")
+    if not repeats_headline(group):
+        yield Line("plain", f"  {format_title(group)}: {format_consequences(group)}")
+
+
+def describe_states(history: History, witness: Witness) -> str:
+    """Say what the object can have held before the operation that is impossible."""
+    location = format_location(history, witness.stuck[0])
+    if len(witness.states) == 1:
+        return f"before {location}, the state was {witness.states[0]}"
+    return f"before {location}, the possible states were {join_with_and(witness.states)}"
+
+
+def repeats_headline(group: AnomalyGroup) -> bool:
+    """Whether the group only violates the level that it is named after, as "not linearizable" does."""
+    return group.levels == [group.primary.name.removeprefix("not ")]
+
+
+def format_consequences(group: AnomalyGroup) -> str:
+    """Name the weakest violated levels, and count the stronger ones and the occurrences."""
+    violated = [*group.weakest_levels]
+    if stronger_count := len(group.levels) - len(violated):
+        violated.append(plural(stronger_count, "stronger level"))
+    count = f"; {group.primary.count:,} occurrences found" if group.primary.count > 1 else ""
+    others = "; there are more such cycles" if group.primary.has_others else ""
+    return f"violates {join_with_and(violated)}{count}{others}"
+
+
+def format_title(group: AnomalyGroup) -> str:
+    """Return a title such as `G2-item (write skew)`, omitting a formal name that is a level's."""
+    name, everyday = group.primary.name, group.primary.everyday
+    if name.removeprefix("not ") in group.levels:
+        return everyday
+    others = dict.fromkeys(
+        anomaly.name for anomaly in group.anomalies if not anomaly.name.startswith(("not ", name))
+    )
+    return ", ".join([name if everyday in ("", name) else f"{name} ({everyday})", *others])

@@ -1,0 +1,176 @@
+"""The verdicts of the levels in a text report: as a table, or counted in one line."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.option_names import current_formatter, format_keyword, format_option
+from dscheck.common.report.text import format_table
+from dscheck.common.report.tree import Row, Table
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions import databases
+from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, Order, get_level_name
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.levels import MEASURING_LEVELS
+from dscheck.consistency.sessions.registers.staleness import format_measures
+from dscheck.histories.errors import shorten_words
+
+NOT_TESTED: Final = "not tested"
+MEASURED: Final = "measured"
+STATUS_ROLES: Final = {
+    str(Verdict.INVALID): "bad",
+    str(Verdict.VIOLATED): "bad",
+    str(Verdict.UNDECIDED): "warning",
+    NOT_TESTED: "note",
+    MEASURED: "plain",
+    str(Verdict.HOLDS): "good",
+}
+"""The colour of each status, the worst status first."""
+_MAX_ISOLATION_ROWS: Final = 4
+"""More isolation levels than this are shown as a grid."""
+_GRID_COLUMNS: Final = {
+    Order.NONE: "base level",
+    Order.SESSION: "with sessions",
+    Order.REAL_TIME: "with real time",
+}
+
+
+def get_status(result: LevelResult) -> str:
+    """Return the verdict as reports show it. They say "holds" only of a level that could have failed."""
+    if result.verdict is Verdict.HOLDS and result.level in MEASURING_LEVELS:
+        return MEASURED
+    if result.verdict is Verdict.HOLDS and result.vacuous:
+        return NOT_TESTED
+    return str(result.verdict)
+
+
+def describe_coverage(result: LevelResult) -> str:
+    """Say how much was checked, or why the level was not tested."""
+    if get_status(result) != NOT_TESTED:
+        return result.covered
+    prefix = _get_untested_prefix(result)
+    reasons = (text.removeprefix(prefix) for text in result.warnings if text.startswith(prefix))
+    return next(reasons, "nothing in this history could violate it")
+
+
+def list_warnings(results: Sequence[LevelResult]) -> list[str]:
+    """Return the distinct warnings, except those that repeat the status "not tested"."""
+    prefixes = tuple(_get_untested_prefix(result) for result in results if get_status(result) == NOT_TESTED)
+    warnings = dict.fromkeys(text for result in results for text in result.warnings)
+    return [text for text in warnings if not text.startswith(prefixes)]
+
+
+def _get_untested_prefix(result: LevelResult) -> str:
+    return f"{result.level} was not tested, as "
+
+
+def summarise_others(results: Sequence[LevelResult]) -> Iterator[Line]:
+    """Count the levels that were not requested, by status."""
+    counts = Counter(map(get_status, results))
+    del counts[MEASURED]
+    parts = []
+    for status in reversed(STATUS_ROLES):
+        if count := counts[status]:
+            parts.append(f"{count} hold" if status == "holds" and count > 1 else f"{count} {status}")
+    if parts:
+        details = "level_results" if current_formatter() is format_keyword else "--verbose"
+        yield Line("plain", f"  other levels: {', '.join(parts)} (see {details})")
+
+
+def format_levels(results: Sequence[LevelResult], requested: Collection[str]) -> Iterator[Line]:
+    """Show one row per level; many isolation levels become a grid of their variants."""
+    if _has_grid(results):
+        yield from _format_grid([result for result in results if result.level in LEVELS])
+        results = [result for result in results if result.level not in LEVELS]
+    lines = format_table(Table((), _build_rows(results, requested)))
+    for result, line in zip(results, lines, strict=True):
+        yield line
+        if result.level in requested:
+            yield from (Line("note", f"    {text}") for text in format_measures(result.measures))
+
+
+def _has_grid(results: Sequence[LevelResult]) -> bool:
+    return sum(result.level in LEVELS for result in results) > _MAX_ISOLATION_ROWS
+
+
+def _build_rows(results: Sequence[LevelResult], requested: Collection[str]) -> list[Row]:
+    rows = []
+    previous_size = ""
+    for result in results:
+        status = get_status(result)
+        if status == NOT_TESTED:
+            note = describe_coverage(result)
+        elif status == MEASURED and result.level not in requested:
+            note = f"see {format_option('consistency', result.level)}"
+        elif result.implied_by:
+            note = f"follows from {result.implied_by}"
+        else:
+            # The coverage starts with the size of the history, which most levels share.
+            size, _, reason = result.covered.partition("; ")
+            note = reason if size == previous_size else result.covered
+            previous_size = size
+        rows.append(Row((result.level, status, shorten_words(note)), STATUS_ROLES[status]))
+    return rows
+
+
+def _format_grid(results: Sequence[LevelResult]) -> Iterator[Line]:
+    """Show one row per base level and one column per order, and then why any level is undecided."""
+    statuses = {result.level: get_status(result) for result in results}
+    rows = []
+    for base in BASES:
+        cells = [statuses.get(get_level_name(base, order), "") for order in _GRID_COLUMNS]
+        if any(cells):
+            worst = next(status for status in STATUS_ROLES if status in cells)
+            rows.append(Row((base, *cells), STATUS_ROLES[worst]))
+    yield from format_table(Table(("", *_GRID_COLUMNS.values()), rows))
+    reasons = dict.fromkeys(result.covered for result in results if result.verdict is Verdict.UNDECIDED)
+    yield from (Line("warning", f"  undecided: {shorten_words(reason)}") for reason in reasons)
+
+
+def format_extremes(
+    label: str, levels: Sequence[str], undecided: Sequence[str], table: Sequence[LevelResult]
+) -> Iterator[Line]:
+    """Name the strongest satisfied or the weakest violated levels, so that they can be found in the table.
+
+    Args:
+        undecided: the levels whose verdicts could change the answer.
+    """
+    if _has_grid(table):
+        levels = [_locate_in_grid(level) for level in levels]
+    text = join_with_and(levels) if levels else "none"
+    if len(levels) > 1:  # no single execution need satisfy them all
+        text += ", each checked separately"
+    if undecided:
+        subject = join_with_and(undecided) if len(undecided) < 4 else plural(len(undecided), "level")
+        verb = "is" if len(undecided) == 1 else "are"
+        yield Line("plain", f"  {label} so far: {text} ({subject} {verb} undecided)")
+    elif levels:
+        yield Line("plain", f"  {label}: {text}")
+
+
+def _locate_in_grid(name: str) -> str:
+    """Return `prefix with real time (strong-prefix)` for a level that no row is named after."""
+    level = LEVELS.get(name)
+    if level is None or name == level.base:
+        return name
+    return f"{level.base} {_GRID_COLUMNS[level.order]} ({name})"
+
+
+def suggest_snapshot_isolation(results: Sequence[LevelResult]) -> Iterator[Line]:
+    """Explain PostgreSQL's name if repeatable read is violated, but snapshot isolation seems to hold."""
+    by_level = {result.level: result for result in results}
+    repeatable_read, snapshot = by_level.get("repeatable-read"), by_level.get("snapshot-isolation")
+    if repeatable_read is None or repeatable_read.verdict is not Verdict.VIOLATED:
+        return
+    if snapshot is None:
+        seems_to_hold = all(anomaly.name == "G2-item" for anomaly in repeatable_read.anomalies)
+    else:
+        seems_to_hold = snapshot.verdict is Verdict.HOLDS
+    if seems_to_hold:
+        name = "postgres:repeatable-read"
+        option = format_option("consistency", name)
+        yield Line("plain", f"  {databases.get_remark(name)}; check it with {option}")
