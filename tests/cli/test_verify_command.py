@@ -60,7 +60,8 @@ def test_checks_all_levels_unless_some_are_requested(skew: Path) -> None:
     all_levels = dscheck("verify", skew)
     assert all_levels.exit_code == 1
     assert "G2-item (write skew)" in all_levels.output
-    assert "strongest satisfied: " in all_levels.output
+    assert " violated (see --verbose)\n" in all_levels.output
+    assert "strongest satisfied: " in dscheck("verify", skew, "--verbose").output
     assert dscheck("verify", skew, "--consistency", "si").exit_code == 0
     assert dscheck("verify", skew, "--consistency", "serializable").exit_code == 1
     assert dscheck("verify", skew, "--consistency", "si", "--consistency", "ser").exit_code == 1
@@ -174,7 +175,7 @@ def test_time_limit_never_gives_holds(tmp_path: Path) -> None:
 def test_lines_end_between_words_in_a_narrow_terminal(
     skew: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    lines = list(verify(skew).lines())
+    lines = list(verify(skew).lines(verbose=True))
     console.show(lines)
     unwrapped = capsys.readouterr().out
     monkeypatch.setattr(console, "_get_width", lambda stream: 60)

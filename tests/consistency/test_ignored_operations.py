@@ -160,7 +160,7 @@ def test_a_jepsen_transaction_with_value_nil_has_unknown_steps(tmp_path):
 def test_detects_causal_reverse_as_a_set(tmp_path):
     file = save_history(tmp_path, [op("write", 1), op("write", 2), op("read", None, [1, 2])])
     assert verify(file)
-    assert "set (model); add=write" in str(verify(file))
+    assert "; set; add=write" in str(verify(file))
     reversed_ = save_history(
         tmp_path, [*(op("write", value) for value in (1, 2, 3)), op("read", None, [2, 3])]
     )

@@ -13,6 +13,7 @@ from browser import match_colour, needs_browser, screenshot
 from consistency.builders import build_sequential
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness
+from dscheck.consistency.levels import IMPLICATIONS
 from dscheck.consistency.reports import cycle, timeline
 from dscheck.consistency.reports.lattice import render as render_lattice
 from dscheck.consistency.reports.staleness_chart import draw
@@ -144,6 +145,23 @@ def test_the_lattice_links_levels_to_those_they_imply() -> None:
     svg = render_lattice({"a": "violated", "c": "holds", "d": "undecided"}, implications)
     assert svg.count('class="implies"') == 2
     assert [svg.count(f'class="level {kind}"') for kind in ("violated", "holds", "undecided")] == [1, 1, 1]
+
+
+def test_no_edge_of_the_lattice_passes_behind_a_box() -> None:
+    svg = render_lattice(dict.fromkeys(IMPLICATIONS, "holds"), IMPLICATIONS)
+    rectangles = re.findall(r'<rect x="(.+?)" y="(.+?)" width="(.+?)" height="(.+?)"', svg)
+    left, top, width, height = np.array(rectangles, float).T
+    edges = re.findall(r'points="(.+?)"', svg)
+    assert len(edges) > len(rectangles)
+    for edge in edges:
+        corners = np.array([point.split(",") for point in edge.split()], float)
+        for x, y in np.linspace(corners[:-1], corners[1:], 10).reshape(-1, 2):
+            assert not ((left < x) & (x < left + width) & (top < y) & (y < top + height)).any()
+
+
+def test_a_level_with_an_unchecked_equivalent_is_linked() -> None:
+    svg = render_lattice({"a": "holds", "b": "holds"}, {"a": ("b",), "b": ("c",), "c": ("b",)})
+    assert svg.count('class="implies"') == 1
 
 
 @pytest.mark.slow

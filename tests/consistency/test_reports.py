@@ -49,9 +49,33 @@ def test_the_explanation_precedes_the_table() -> None:
     assert lines[12].split()[:2] == ["linearizable", "violated"]
 
 
+STALE_READ = (*BACK_IN_TIME[:2], ("bob", "read", None, 1))
+
+
+def test_levels_that_were_not_requested_take_one_line() -> None:
+    assert str(verify(build_sequential(*STALE_READ))).split("\n")[-3:] == [
+        "",
+        "  linearizable  violated  3 operations",
+        "  other levels: 7 hold, 2 not tested, 1 undecided (see level_results)",
+    ]
+
+
+def test_an_untested_level_is_named_once_and_is_not_green() -> None:
+    result = verify(build_sequential(*STALE_READ))
+    [line] = [line for line in result.lines(verbose=True) if "consistent-prefix" in line.text]
+    assert line.text.endswith("not tested  no operation read two keys")
+    assert line.role == "warning"
+    assert 'class="level not-tested" data-tip="consistent-prefix: not tested"' in result.to_html()
+
+
+def test_the_strongest_satisfied_level_is_named_by_its_row_and_column() -> None:
+    *_, last = verify(overlapping(["x= x1"], ["x= x2"])).lines(verbose=True)
+    assert last.text == "  strongest satisfied: prefix with real time (strong-prefix)"
+
+
 def test_the_html_page_has_the_same_order() -> None:
     page = verify(build_sequential(*BACK_IN_TIME)).to_html()
-    parts = ["is not linearizable</h1>", "an older version</p>", "was not tested", "<h2>Levels"]
+    parts = ["is not linearizable</h1>", "an older version</p>", "<th>checked", "<h2>Levels"]
     offsets = [page.index(part) for part in parts]
     assert offsets == sorted(offsets)
 
@@ -112,7 +136,7 @@ def test_reports_both_anomalies_if_they_violate_different_levels() -> None:
 
 
 def test_a_passing_report_is_short() -> None:
-    assert len(str(verify(build_sequential(*BACK_IN_TIME[:3]))).split("\n")) == 5
+    assert len(str(verify(build_sequential(*BACK_IN_TIME[:3]))).split("\n")) == 6
 
 
 @pytest.mark.parametrize(

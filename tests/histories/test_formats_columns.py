@@ -267,8 +267,8 @@ def test_spaces_after_separators_are_stripped_if_the_header_has_them(tmp_path: P
 def test_unused_columns_are_reported(tmp_path: Path) -> None:
     history = read_table(tmp_path, "client,op,value,start,end,color,region\n1,write,5,1,2,red,eu\n")
     assert dict(history.account.rows()) == {
-        "read as": "process=client, function=op, value=value, invoked=start, returned=end (columns); "
-        "unit of start and end=ns",
+        "read as": "process=client, function=op, value=value, invoked=start, returned=end; "
+        "unit of start and end=ns (override with columns)",
         "left out": "columns color, region (not used)",
     }
     assert history.hints["warnings"] == ["left out: columns color, region (not used)"]

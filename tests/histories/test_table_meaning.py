@@ -158,7 +158,8 @@ def test_functions_are_renamed_once_by_every_command(tmp_path: Path) -> None:
     )
     for command in (("verify", path), ("stats", path), ("convert", path, tmp_path / "out.jsonl")):
         result = dscheck(*command, *option)
-        assert (result.exit_code, "write=read, read=write (--functions)" in result.output) == (0, True)
+        assert (result.exit_code, "write=read, read=write" in result.output) == (0, True)
+        assert "--functions" in result.output
     assert read(tmp_path / "out.jsonl").operation(1).result == 1
     assert (
         verify([(0, "save", 1), (1, "look", None, 2)], functions="save=write,look=read").verdict is VIOLATED

@@ -124,8 +124,11 @@ def _find_direct_successors(
         fresh = [further for further in implications.get(weaker, ()) if further not in seen]
         seen.update(fresh)
         todo += fresh
-    implied = {further for weaker in nearest for further in collect_implied(weaker, implications)}
-    return tuple(weaker for weaker in nearest if weaker not in implied)
+    # Equivalent levels imply each other, and themselves. They get no edge, which would close a cycle.
+    implied = {weaker: collect_implied(weaker, implications) for weaker in nearest}
+    below = [weaker for weaker in nearest if name not in implied[weaker]]
+    indirect = {further for weaker in below for further in implied[weaker] if further != weaker}
+    return tuple(weaker for weaker in below if weaker not in indirect)
 
 
 def _compute_ranks(direct: Mapping[str, tuple[str, ...]]) -> dict[str, int]:

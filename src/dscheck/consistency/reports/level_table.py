@@ -25,7 +25,7 @@ STATUS_ROLES: Final = {
     str(Verdict.INVALID): "bad",
     str(Verdict.VIOLATED): "bad",
     str(Verdict.UNDECIDED): "warning",
-    NOT_TESTED: "note",
+    NOT_TESTED: "warning",
     MEASURED: "plain",
     str(Verdict.HOLDS): "good",
 }
