@@ -44,6 +44,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 os.environ["DSCHECK_PROGRESS"] = "0"
 """On a busy machine any search may last long enough to print progress, which would change its output."""
 
+os.environ["COLUMNS"] = ""
+"""A width from the developer's shell, or from readline, would wrap the output that tests match."""
+
 THOROUGH_ONLY = ("slow", "server", "cluster")
 """The markers of tests that are deselected without --thorough."""
 

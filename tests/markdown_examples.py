@@ -173,6 +173,10 @@ def normalise_output(output: str) -> str:
 
 
 def matches_output(shown: str, printed: str) -> bool:
-    """Return whether the documented output matches the real one. `...` matches anything."""
+    """Return whether the documented output matches the real one.
+
+    `...` matches anything, and a document may wrap a long line as a terminal does.
+    """
     pattern = ".*".join(re.escape(part.strip("\n")) for part in normalise_output(shown).split("..."))
+    pattern = pattern.replace(re.escape("\n"), r"\s")
     return re.fullmatch(pattern, normalise_output(printed), flags=re.DOTALL) is not None

@@ -275,7 +275,7 @@ def test_symmetry_reports_the_reduction_or_why_it_is_impossible() -> None:
     args = ("explore", "two_phase_commit", "--nodes", 4, "--symmetry")
     output = dscheck(*args, "on", "--property", "consistent").stdout
     assert "in all its 1,568 states" in output
-    assert "of them, one per orbit under permutations of rm1, rm2, rm3, rm4" in output
+    assert "of them; the others differ only by a renaming of rm1, rm2, rm3, rm4" in output
     assert "orbit" not in dscheck(*args, "auto").stdout
     refused = dscheck("explore", "lost_update", "--symmetry", "on", "--coverage")
     assert refused.exit_code == 2

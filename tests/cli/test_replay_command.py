@@ -43,7 +43,7 @@ def test_changed_model_reports_the_step_that_no_longer_applies(saved: Path) -> N
     assert result.exit_code == 3
     lines = result.output.splitlines()
     assert lines[0] == "The trace no longer applies at step 1 of 2"
-    assert lines[1] == "  step 1: climb(c1) can no longer choose 2"
+    assert lines[2] == "  stopped   step 1: climb(c1) can no longer choose 2"
 
 
 def test_moved_model_needs_the_model_option(saved: Path) -> None:

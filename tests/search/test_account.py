@@ -213,7 +213,7 @@ def test_every_report_has_the_account():
 def test_fairness_and_zero_budgets_are_named():
     fairness, budgets = explore(Shop).account.assumptions
     assert fairness.startswith("weak fairness of on_order and strong fairness of order (")
-    assert budgets == "no crashes (fault budget 0)"
+    assert budgets == "no crashes"
     assert explore(Shop, crashes=1, properties=["ordered_first"]).account.assumptions == ()
 
 

@@ -56,7 +56,7 @@ def test_the_trace_to_a_goal_is_a_shortest_one() -> None:
     assert [goal.depth for goal in result.goals] == [2]
     lines = str(result).splitlines()
     assert "  trace to arrives" in lines
-    assert "  look_down        0        0" in lines
+    assert "  look_down        0      0" in lines
 
 
 def test_coverage_is_optional_and_partial_for_walks() -> None:

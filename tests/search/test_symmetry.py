@@ -140,7 +140,7 @@ def test_iteration_order_that_never_matters_keeps_the_symmetry() -> None:
     assert reduced.symmetry.classes == (("p1", "p2", "p3"),)
     assert reduced.symmetry.refused == ()
     assert 4 * reduced.symmetry.visited < full.states
-    assert f"visited   {reduced.symmetry.visited:,} of them, one per orbit under" in str(reduced)
+    assert f"visited   {reduced.symmetry.visited:,} of them; the others differ only" in str(reduced)
 
 
 def test_a_special_node_is_excluded_from_its_class() -> None:

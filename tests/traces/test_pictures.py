@@ -20,9 +20,14 @@ from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.pictures.arrows import Delivery, find_arrows, iter_in_flight
 from dscheck.checker.traces.pictures.dot import render_dot
 from dscheck.checker.traces.pictures.mermaid import render_mermaid
-from dscheck.checker.traces.pictures.page import PageContent, render_page
+from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.pictures.sequence import MAX_STEPS, draw
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
+from dscheck.common.report.tree import (
+    Figure,
+    Report,
+)
+from dscheck.common.verdict import Verdict
 from dscheck.models.consensus.raft import ForgetsItsVote
 from ladder_models import Greets, Ladder
 
@@ -43,6 +48,11 @@ STEPS = (
 START = {"splits": "1", "now": "0", "a.asked": "0", "a.up": "True", "b.asked": "0", "b.up": "True"}
 TRACE = Trace(START, (), STEPS, nodes=("a", "b", "idle"), budgets=("splits",))
 FAILS = Finding("always", "answered", (("who", "a"),))
+
+
+def render_page(headline: str, trace: Trace, finding: Finding | None) -> str:
+    report = Report(headline, Verdict.VIOLATED, [Figure(lambda: render_evidence(trace, finding))])
+    return render_trace_page(report, trace)
 
 
 def test_arrows_match_sends_with_deliveries() -> None:
@@ -107,7 +117,7 @@ def test_a_node_that_is_only_an_argument_has_a_lane() -> None:
 
 
 def test_the_page_has_the_state_after_every_step() -> None:
-    text = render_page(PageContent(title="It <fails>", kind="broken", finding=FAILS, trace=TRACE))
+    text = render_page("It <fails>", TRACE, FAILS)
     assert not re.search(r"(src|href)\s*=|@import|url\(\s*['\"]?(http|//)", text), "nothing is fetched"
     assert "It &lt;fails&gt;" in text
     assert "Faults: splits 1 of 1. Faded items do not affect the violation." in text
@@ -127,7 +137,7 @@ def test_the_page_of_a_long_trace_stays_small() -> None:
     steps = tuple(
         Step("tick", name="tick", changes=(Change("now", str(n), str(n + 1)),)) for n in range(9_999)
     )
-    text = render_page(PageContent(title="Long", kind="broken", trace=Trace(START, (), steps)))
+    text = render_page("Long", Trace(START, (), steps), None)
     assert f"9,999 steps, the last {MAX_STEPS} of them drawn" in text
     assert text.count('class="stripe"') == MAX_STEPS
     assert len(text.encode()) < 2_000_000

@@ -41,7 +41,7 @@ class Mutant:
     mutation: Mutation
     status: Status
     explanation: str
-    """The status in words, with advice."""
+    """The status in words."""
     caught_by: str = ""
     """The property that fails first, or "deadlock"."""
     steps: int | None = None

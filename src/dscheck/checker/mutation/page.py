@@ -1,43 +1,44 @@
-"""Rendering of a mutation report as an HTML page: the source, with each line's mutants below it."""
+"""The figures on the page of a mutation report: the mutants that were not caught, and the source."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.mutation.outcome import OPEN, Mutant
-from dscheck.checker.mutation.terminal import describe_runs, explain, list_facts
+from dscheck.checker.mutation.terminal import describe_runs, explain
 from dscheck.checker.traces.terminal import format_trace
-from dscheck.common.html.document import document
 from dscheck.common.text import escape_unprintable
-from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
-    from dscheck.checker.mutation.report import MutationReport
     from dscheck.checker.traces.trace import Trace
 
-_HEADER_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.UNDECIDED: "unknown"}
 _SEVERITY: Final = ("survived", "undecided", "accepted", "unchanged", "loops", "raises", "caught")
 """A line takes the colour of the first of these among its mutants."""
 
 
-def render_html(report: MutationReport) -> str:
-    """Return a self-contained HTML document."""
-    if not report.original:
-        return report.original.to_html()
-    title = f"{report.original.model}: {report.sentence()}"
-    facts = "".join(f"<tr><th>{name}<td>{_mark_code(text)}</tr>" for name, text in list_facts(report))
-    parts = [
-        f'<header class="{_HEADER_CLASSES.get(report.verdict, "broken")}"><h1>{escape(title)}</h1>'
-        f'<table class="account">{facts}</table></header>',
-        *_render_index(report),
-    ]
-    for number, (file, text) in enumerate(report.sources.items()):
-        mutants = [mutant for mutant in report.mutants if mutant.mutation.file == file]
-        parts += _render_file(number, file, text, mutants) if mutants else ()
-    return document(title, parts, __package__)
+def render_index(mutants: Sequence[Mutant], files: Sequence[str]) -> str:
+    """Return a table of the mutants that were not caught, with links to their lines in `render_sources`."""
+    if not mutants:
+        return ""
+    rows = []
+    for mutant in mutants:
+        file, line = mutant.mutation.file, mutant.mutation.line
+        link = f'<a href="#f{files.index(file)}-{line}">{escape(Path(file).name)}:{line}</a>'
+        change, explanation = _mark_code(mutant.mutation.description), _mark_code(explain(mutant))
+        rows.append(f"<tr><td>{link}<td>{change}<td>{explanation}{_render_runs(mutant)}</tr>")
+    return f'<section><h2>Not caught</h2><div class="wide"><table>{"".join(rows)}</table></div></section>'
+
+
+def render_sources(sources: Mapping[str, str], mutants: Sequence[Mutant]) -> str:
+    """Return the text of each mutated file, with each line's mutants below it."""
+    parts: list[str] = []
+    for number, (file, text) in enumerate(sources.items()):
+        if in_file := [mutant for mutant in mutants if mutant.mutation.file == file]:
+            parts += _render_file(number, file, text, in_file)
+    return "\n".join(parts)
 
 
 def _mark_code(text: str) -> str:
@@ -50,18 +51,6 @@ def _mark_code(text: str) -> str:
 
 def _status(mutant: Mutant) -> str:
     return "accepted" if mutant.is_accepted else mutant.status
-
-
-def _render_index(report: MutationReport) -> Iterator[str]:
-    if not (mutants := report.ranking):
-        return
-    yield '<section><h2>Not caught</h2><div class="wide"><table>'
-    for mutant in mutants:
-        file, line = mutant.mutation.file, mutant.mutation.line
-        link = f'<a href="#f{list(report.sources).index(file)}-{line}">{escape(Path(file).name)}:{line}</a>'
-        change, explanation = _mark_code(mutant.mutation.description), _mark_code(explain(mutant))
-        yield f"<tr><td>{link}<td>{change}<td>{explanation}{_render_runs(mutant)}</tr>"
-    yield "</table></div></section>"
 
 
 def _render_runs(mutant: Mutant) -> str:

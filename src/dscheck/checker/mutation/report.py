@@ -5,17 +5,41 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from math import inf
-from typing import Any, get_args
+from pathlib import Path
+from typing import Any, Final, get_args
 
-from dscheck.checker.mutation import terminal
+from dscheck.checker.mutation import page
 from dscheck.checker.mutation.outcome import Mutant, Status
+from dscheck.checker.mutation.source import MARKER
+from dscheck.checker.mutation.terminal import format_mutant
 from dscheck.checker.search.result import Result
 from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import format_duration, plural
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.html import render_page
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import (
+    Block,
+    Fact,
+    Facts,
+    Figure,
+    Preformatted,
+    Report,
+)
 from dscheck.common.stored import MUTATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.common.version import version
+
+_WORDS: Final = {
+    "caught": ("caught", "caught"),
+    "raises": ("raises an error", "raise an error"),
+    "loops": ("loops", "loop"),
+    "unchanged": ("changes nothing", "change nothing"),
+    "accepted": ("accepted", "accepted"),
+    "undecided": ("undecided", "undecided"),
+    "survived": ("survives", "survive"),
+}
+"""The singular and plural words for each count."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -92,7 +116,7 @@ class MutationReport(Outcome):
             left_out=(*self.left_out, *original.left_out),
             assumptions=original.assumptions,
             untested=(Doubt("no mutant changes a run", "raise the parameters"),) if is_idle else (),
-            warnings=tuple(dict.fromkeys((*original.warnings, *terminal.format_warnings(self)))),
+            warnings=tuple(dict.fromkeys((*original.warnings, *self._find_warnings()))),
             allow_vacuous=original.allow_vacuous,
             strict=self.strict,
         )
@@ -107,25 +131,78 @@ class MutationReport(Outcome):
         return self.account.verdict(complete=not (self.undecided or self.unchecked))
 
     def sentence(self) -> str:
-        return terminal.format_headline(self)
+        if not self.original:
+            return f"{self.original.sentence()}; mutate needs a model that holds"
+        if not self.mutants and not self.unchecked:
+            return f"{self.original.model} is undecided: there is no mutant to check"
+        counts = self.counts
+        parts = [
+            f"{counts[status]:,} {words[counts[status] != 1]}"
+            for status, words in _WORDS.items()
+            if counts[status]
+        ]
+        parts += [f"{self.unchecked:,} not checked"] if self.unchecked else []
+        return f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
+
+    def report(self, *, verbose: bool = False) -> Report:
+        """Return the report; with `verbose`, its text has every mutant and the changes of each step."""
+        if not self.original:
+            return self.original.report()._replace(headline=self.sentence())
+        ranking = self.ranking
+        others = [mutant for mutant in self.mutants if mutant not in ranking] if verbose else []
+        listing = [Preformatted(list(format_mutant(mutant, verbose))) for mutant in (*ranking, *others)]
+        blocks: list[Block] = [
+            Figure(lambda: page.render_index(ranking, list(self.sources)), fallback=listing),
+            Facts([*self._list_facts(), *self._list_advice()]),
+            Figure(lambda: page.render_sources(self.sources, self.mutants)),
+        ]
+        return Report(self.sentence(), self.verdict, blocks)
+
+    def _find_warnings(self) -> Iterator[str]:
+        """Yield the signs that properties or comments are of no use."""
+        if self.idle_properties and self.mutants:
+            yield f"no mutant is caught by {', '.join(self.idle_properties)}"
+        if not self.catches:
+            yield "no property was checked: mark one with @always, @sometimes or @eventually"
+        for file, line in self.stale_comments:
+            yield f"{Path(file).name}:{line}: `{MARKER} REASON` accepts no mutant at this size"
+
+    def _list_facts(self) -> Iterator[Fact]:
+        params = ", ".join(f"{name} {value}" for name, value in self.original.params.items())
+        yield Fact("original", self.original.sentence() + (f" ({params})" if params else ""), "note")
+        if catches := [f"{name} {count}" for name, count in self.catches.items() if count]:
+            yield Fact("caught by", ", ".join(catches), "note")
+        if not self.strict:  # otherwise they are among the doubts
+            yield from map(Fact.warning, self._find_warnings())
+        yield from self.account.facts(without="checked")
+        cost = f"{format_duration(self.seconds)}, at most {self.max_states:,} states for each mutant"
+        yield Fact("cost", cost, "note")
+
+    def _list_advice(self) -> Iterator[Fact]:
+        advice = []
+        if any(mutant.more for mutant in self.survivors):
+            advice.append("If a mutant has extra runs, add an invariant.")
+        if any(mutant.fewer for mutant in self.survivors):
+            advice.append("If a mutant has lost runs, add a goal or a liveness property.")
+        if self.survivors or self.undecided:
+            advice.append(f"Try a larger size, or accept a mutant with `{MARKER} REASON`.")
+        for number, text in enumerate(advice):
+            yield Fact("next" if number == 0 else "", text)
 
     def lines(self, *, verbose: bool = False) -> Iterator[Line]:
-        """Yield the report for a terminal; with `verbose`, every mutant and the changes of each step."""
-        return terminal.format_report(self, verbose)
+        return render_lines(self.report(verbose=verbose))
 
     def to_html(self) -> str:
-        from dscheck.checker.mutation.page import render_html  # most reports are never rendered
-
-        return render_html(self)
+        if not self.original:
+            return self.original.to_html()
+        headline = f"{self.original.model}: {self.sentence()}"
+        return render_page(self.report()._replace(headline=headline), __package__)
 
     def to_json(self) -> dict[str, Any]:
         """Return the report as JSON-compatible data, as described in docs/reference/mutation-json.md."""
         return {
-            "schema": MUTATION.schema,
-            "dscheck": version(),
+            **MUTATION.header(self.verdict, self.account.warnings),
             "model": {**asdict(self.original.origin), "params": dict(self.original.params)},
-            "verdict": str(self.verdict),
-            "exit_code": self.exit_code,
             "sentence": self.sentence(),
             "account": self.account.to_json(),
             "original": self.original.to_json(),

@@ -1,4 +1,4 @@
-"""Terminal output of a mutation report."""
+"""Text for one mutant: its place, its status, and the runs that it gains or loses."""
 
 from __future__ import annotations
 
@@ -6,86 +6,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.mutation.source import MARKER
 from dscheck.checker.traces.terminal import format_trace
-from dscheck.common.formatting import format_duration, plural
 from dscheck.common.text import Line, escape_unprintable, wrap_words
 
 if TYPE_CHECKING:
     from dscheck.checker.mutation.outcome import Mutant
-    from dscheck.checker.mutation.report import MutationReport
     from dscheck.checker.traces.trace import Trace
 
-_WORDS: Final = {
-    "caught": ("caught", "caught"),
-    "raises": ("raises an error", "raise an error"),
-    "loops": ("loops", "loop"),
-    "unchanged": ("changes nothing", "change nothing"),
-    "accepted": ("accepted", "accepted"),
-    "undecided": ("undecided", "undecided"),
-    "survived": ("survives", "survive"),
-}
-"""The singular and plural words for each count."""
 _WIDTH: Final = 80
 _INDENT: Final = " " * 4
-
-
-def format_headline(report: MutationReport) -> str:
-    if not report.original:
-        return f"{report.original.sentence()}; mutate needs a model that holds"
-    if not report.mutants and not report.unchecked:
-        return f"{report.original.model} is undecided: there is no mutant to check"
-    counts = report.counts
-    parts = [
-        f"{counts[status]:,} {words[counts[status] != 1]}"
-        for status, words in _WORDS.items()
-        if counts[status]
-    ]
-    parts += [f"{report.unchecked:,} not checked"] if report.unchecked else []
-    return f"{plural(len(report.mutants) + report.unchecked, 'mutant')}: {', '.join(parts)}"
-
-
-def format_report(report: MutationReport, verbose: bool) -> Iterator[Line]:
-    if not report.original:
-        yield Line("bad", report.sentence())
-        yield from list(report.original.lines())[1:]
-        return
-    yield from _format_row("good" if report else "bad", "", [report.sentence()])
-    ranking = report.ranking
-    for mutant in [*ranking, *(other for other in report.mutants if verbose and other not in ranking)]:
-        yield Line("plain", "")
-        yield from _format_mutant(mutant, verbose)
-    yield Line("plain", "")
-    for title, text in list_facts(report):
-        yield from _format_row(
-            "warning" if title in ("warning", "doubt") else "note", f"  {title:<9} ", [text]
-        )
-
-
-def format_warnings(report: MutationReport) -> Iterator[str]:
-    """Yield the signs that properties or comments are of no use."""
-    if report.idle_properties and report.mutants:
-        yield f"no mutant is caught by {', '.join(report.idle_properties)}"
-    if not report.catches:
-        yield "no property was checked: mark one with @always, @sometimes or @eventually"
-    for file, line in report.stale_comments:
-        yield f"{Path(file).name}:{line}: `{MARKER} REASON` accepts no mutant at this size"
-
-
-def list_facts(report: MutationReport) -> Iterator[tuple[str, str]]:
-    """Yield the rows below the mutants, as (title, text)."""
-    original = report.original
-    params = ", ".join(f"{name} {value}" for name, value in original.params.items())
-    yield "original", original.sentence() + (f" ({params})" if params else "")
-    if catches := [f"{name} {count}" for name, count in report.catches.items() if count]:
-        yield "caught by", ", ".join(catches)
-    if not report.strict:  # otherwise they are among the doubts
-        yield from (("warning", text) for text in format_warnings(report))
-    yield from (row for row in report.account.rows() if row[0] != "checked")
-    yield from report.account.doubt_rows()
-    yield "cost", f"{format_duration(report.seconds)}, at most {report.max_states:,} states for each mutant"
-    if report.survivors or report.undecided:
-        yield "next", f"add a property, raise the size, or accept with `{MARKER} REASON`"
 
 
 def explain(mutant: Mutant) -> str:
@@ -124,7 +53,7 @@ def _punctuate(phrases: Sequence[str], mark: str) -> list[str]:
     return [*(phrase + mark for phrase in phrases[:-1]), *phrases[-1:]]
 
 
-def _format_mutant(mutant: Mutant, verbose: bool) -> Iterator[Line]:
+def format_mutant(mutant: Mutant, verbose: bool) -> Iterator[Line]:
     role = "plain" if mutant.status == "survived" and not mutant.is_accepted else "note"
     place = f"{Path(mutant.mutation.file).name}:{mutant.mutation.line}"
     yield from _format_row(role, f"  {place}  ", [mutant.mutation.description])

@@ -204,9 +204,7 @@ class Trial:
 def _explain_survivor(difference: Difference, extra: int) -> str:
     count = plural(abs(extra), "more state" if extra > 0 else "fewer state")
     if difference.more and difference.fewer:
-        return f"other runs ({count if extra else 'as many states'}), no property fails: is one missing?"
-    if difference.more:
-        return f"{count if extra else 'more transitions'}, no property fails: is one missing?"
+        return f"other runs ({count if extra else 'as many states'})"
     if extra:
-        return f"{count}, no goal is missed: add a @sometimes"
-    return "fewer transitions, but the same states: add a liveness property"
+        return count
+    return "more transitions" if difference.more else "fewer transitions, but the same states"

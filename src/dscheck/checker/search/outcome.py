@@ -10,12 +10,21 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 from dscheck._compat import aliases
 from dscheck.checker.notation.revisions import find_revision
-from dscheck.checker.traces.terminal import format_finding, format_trace
+from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import (
+    Block,
+    Fact,
+    Facts,
+    Figure,
+    Preformatted,
+    Report,
+)
+from dscheck.common.stored import Format
 from dscheck.common.text import Line, escape_unprintable
 from dscheck.common.verdict import Verdict
-from dscheck.common.version import version
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -116,48 +125,49 @@ class ModelOutcome(Outcome):
             yield self._format_parameters()
         yield from (f"{title} {text}" for title, text in (*self.summary_rows(), *self.account_rows()))
 
-    def lines(self) -> Iterator[Line]:
-        yield Line("good" if self.verdict is Verdict.HOLDS else "bad", self.sentence())
-        if self.params:
-            yield Line("note", f"  {self._format_parameters()}")
-        yield Line("plain", "")
-        yield from (Line("plain", f"  {title:<9} {text}") for title, text in self.summary_rows())
-        yield from (Line("note", f"  {title:<9} {text}") for title, text in self.account_rows())
-        yield from (Line("warning", f"  {title:<9} {text}") for title, text in self.account.doubt_rows())
+    def report(self) -> Report:
+        facts = [Fact(title, text) for title, text in self.summary_rows()]
+        facts += [Fact(title, text, "note") for title, text in self.account_rows()]
+        facts += [Fact(title, text, "warning") for title, text in self.account.doubt_rows()]
         if not self.account.strict:  # otherwise they are among the doubts
-            yield from (Line("warning", f"  {'warning':<9} {text}") for text in self.warnings)
-        yield from self._format_evidence()
+            facts += map(Fact.warning, self.warnings)
+        blocks = [Facts(facts), *self._build_details()]
+        return Report(self.sentence(), self.verdict, blocks, subtitle=self._format_parameters())
+
+    def lines(self) -> Iterator[Line]:
+        return render_lines(self.report())
 
     def _format_parameters(self) -> str:
         return ", ".join(f"{name} {escape_unprintable(str(value))}" for name, value in self.params.items())
 
-    def _format_evidence(self) -> Iterator[Line]:
-        if self.trace is not None and self.finding is not None:
-            yield Line("plain", "")
-            yield from format_trace(self.trace)
-            yield from format_finding(self.finding)
+    def _build_details(self) -> Iterator[Block]:
+        """Yield the blocks of the report that follow its facts."""
+        lines = [] if self.trace is None else format_counterexample(self.trace, self.finding)
+        yield Figure(self._draw_evidence, fallback=[Preformatted(lines)])
+
+    def _draw_evidence(self) -> str:
+        from dscheck.checker.traces.pictures.page import render_evidence  # slow to import, and seldom needed
+
+        finding, trace = self.evidence
+        return render_evidence(trace, finding)
 
     def to_html(self) -> str:
-        # imported lazily: most outcomes are never rendered
-        from dscheck.checker.search.page import render_html
+        from dscheck.checker.traces.pictures.page import render_trace_page
 
-        return render_html(self)
+        _, trace = self.evidence
+        return render_trace_page(self.report(), trace)
 
     def _height(self) -> int:
         _, trace = self.evidence
         return _HEADER_PIXELS + _STEP_PIXELS * (len(trace.steps) if trace is not None else 0)
 
-    def _header_json(self, schema: str) -> dict[str, Any]:
+    def _header_json(self, format: Format) -> dict[str, Any]:
         """Return the JSON fields that all outcomes start with."""
         return {
-            "schema": schema,
-            "dscheck": version(),
+            **format.header(self.verdict, self.warnings),
             "model": {**asdict(self.origin), "params": dict(self.params)},
             "request": asdict(self.request),
-            "verdict": str(self.verdict),
-            "exit_code": self.exit_code,
             "sentence": self.sentence(),
-            "warnings": list(self.warnings),
             "account": self.account.to_json(),
             "stop": self.stop,
         }

@@ -1,26 +1,35 @@
-"""`Result`: the verdict, statistics and counterexample of a search."""
+"""`Result`: the verdict, statistics and counterexample of a search, and their wording in its report."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from shlex import quote
+from typing import TYPE_CHECKING, Any
 
 from dscheck._compat import aliases
-from dscheck.checker.notation.properties import COUNTED
+from dscheck.checker.notation.properties import COUNTED, LIVENESS
 from dscheck.checker.rules.profiler import MethodCost
-from dscheck.checker.search import terminal
-from dscheck.checker.search.diagnostics.coverage import Coverage, Goal
-from dscheck.checker.search.diagnostics.profile import format_table
+from dscheck.checker.search.diagnostics.coverage import Coverage, Goal, describe_coverage
+from dscheck.checker.search.diagnostics.profile import format_summary_rows, is_mostly_python, tabulate_costs
 from dscheck.checker.search.diagnostics.properties import EMPTY_RANGE, CheckedProperty
 from dscheck.checker.search.graph import StateGraph
+from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.checker.search.outcome import ModelOutcome, find_origin
 from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.worker_pool import ClusterStats
+from dscheck.checker.traces.finding import Finding
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import format_duration, format_size, plural
+from dscheck.common.report.tree import (
+    Block,
+    Figure,
+    Row,
+    Section,
+    Table,
+)
 from dscheck.common.stored import RESULT
-from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -28,8 +37,7 @@ if TYPE_CHECKING:
 
     from dscheck.checker.notation.model import Model
 
-SCHEMA: Final = RESULT.schema
-"""The version of the `Result.to_json` format. A change that would mislead old readers needs a new one."""
+_ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "sequentially consistent"}
 
 
 @aliases.attributes({"promises": "properties"})
@@ -177,20 +185,28 @@ class Result(ModelOutcome):
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        return tuple(terminal.format_warnings(self))
+        return tuple(_format_warnings(self))
 
     def sentence(self) -> str:
-        return terminal.format_headline(self)
+        return _format_headline(self)
 
     def summary_rows(self) -> Iterator[tuple[str, str]]:
-        return terminal.format_summary(self)
+        return _format_summary(self)
 
-    def _format_evidence(self) -> Iterator[Line]:
-        yield from super()._format_evidence()
+    def _build_details(self) -> Iterator[Block]:
+        yield from super()._build_details()
+        if self.finding is None and self.properties:
+            yield Figure(self._draw_properties)
         if self.coverage is not None:
-            yield from terminal.format_coverage(self.coverage)
+            yield from describe_coverage(self.coverage)
         if self.shows_profile:
-            yield from format_table(self.profile)
+            yield tabulate_costs(self.profile)
+
+    def _draw_properties(self) -> str:
+        from dscheck.common.report.html import render_block  # slow to import, and seldom needed
+
+        rows = [_describe_property(self, checked) for checked in self.properties]
+        return render_block(Section("Properties", [Table(["property", "kind", "result"], rows)]))
 
     def to_networkx(self, limit: int = 10_000) -> nx.MultiDiGraph[int]:
         """Return the state graph; `StateGraph.to_networkx` lists its attributes.
@@ -215,7 +231,7 @@ class Result(ModelOutcome):
     def to_json(self) -> dict[str, Any]:
         """Return the result as JSON-compatible data, as described in docs/reference/result-json.md."""
         return {
-            **self._header_json(SCHEMA),
+            **self._header_json(RESULT),
             "engine": self.engine,
             "race": self.race,
             "symmetry": None if self.symmetry is None else asdict(self.symmetry),
@@ -286,3 +302,324 @@ def build_empty_result(model: Model, request: Request, stop: str, seconds: float
         checkpoint=checkpoint,
         store_bytes=0,
     )
+
+
+def _format_headline(result: Result) -> str:
+    """Return the verdict and its scope in one line."""
+    match result.verdict:
+        case Verdict.HOLDS if _checks_nothing(result):
+            return f"{result.model}: no property was checked{_format_scope(result)}"
+        case Verdict.HOLDS if result.undecided_by_depth:
+            return f"{result.model}: safety holds{_format_scope(result)}{_format_exceptions(result)}"
+        case Verdict.HOLDS:
+            return f"{result.model} holds{_format_scope(result)}{_format_exceptions(result)}"
+        case Verdict.UNDECIDED if result.pruned and not result.states:
+            return f"{result.model} is undecided: no initial state is within its bound"
+        case Verdict.UNDECIDED if result.undecided_by_depth:
+            caveat = (
+                "but a search with a depth limit cannot decide "
+                f"{_abbreviate_names(result.undecided_by_depth)}"
+            )
+            return f"{result.model} is undecided: no violation up to depth {result.depth}, {caveat}"
+        case Verdict.UNDECIDED if result.is_finished and (
+            result.account.obstacle or not result.unchecked_liveness
+        ):
+            return f"{result.model} is undecided: {result.account.obstacle}"
+        case Verdict.UNDECIDED:
+            seen = (
+                f"in {_format_extent(result)}"
+                if _is_fully_checked(result)
+                else f"seen; {_format_partly_checked(result)}"
+            )
+            return f"{result.model} is undecided: no violation {seen}"
+        case _:
+            return _format_violation(result)
+
+
+def _checks_nothing(result: Result) -> bool:
+    return not (result.properties or result.request.deadlock)
+
+
+def _list_checked(result: Result) -> list[str]:
+    """Return what "holds" is about, except the goals, which have their own row."""
+    decided = (one for one in result.properties if one.name not in result.undecided)
+    names = [one.name for one in decided if one.kind != "sometimes"]
+    return [*names, "no deadlock"] if result.request.deadlock else names
+
+
+def _format_warnings(result: Result) -> Iterator[str]:
+    """Yield the caveats that weaken the verdict."""
+    if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        within = _format_range(result)
+        yield from (f"the goal {goal} was not reached{within}" for goal in result.unreached)
+        if result.never_enabled:
+            yield f"never enabled{within}: {', '.join(result.never_enabled)}"
+        if result.python_calls or result.verdict is Verdict.HOLDS:  # otherwise no property was evaluated
+            yield from (f"{name} is vacuous: {reason}" for name, reason in result.vacuous)
+        if result.verdict is Verdict.HOLDS and _checks_nothing(result):
+            yield "no property was checked: mark one with @always, @sometimes or @eventually"
+        yield from result.mistakes
+        if result.unchecked_liveness:
+            names = _abbreviate_names(result.unchecked_liveness)
+            yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
+        elif result.undecided_by_depth:
+            yield "liveness needs all states, and was not decided: leave out --depth"
+        elif result.is_partial and (liveness := _list_decided_liveness(result)):
+            yield f"{_abbreviate_names(liveness)}: only runs within the explored states were checked"
+        if result.untested_durable:
+            yield (
+                "no node crashes, so durable(...) has no effect on "
+                f"{_abbreviate_names(result.untested_durable)}: set a crash budget above 0"
+            )
+        if result.growing:
+            yield (
+                f"{_abbreviate_names(result.growing)} kept growing and may be unbounded: "
+                "add a require(...) or a @bound, or pass --depth N"
+            )
+    if result.stored_copies:
+        yield (
+            f"a copy of a node is stored in {_abbreviate_names(result.stored_copies)}, where it is the node "
+            "itself and changes with it: store its values instead or, as a name, the node without a copy"
+        )
+    if result.trace_unminimized and result.trace is None:
+        yield "a violation exists, but the search stopped before finding its trace: raise the limits"
+    elif result.trace_unminimized:
+        yield "the trace was not minimised: no time was left"
+    if result.checkpoint and not result.states and result.stop in ("time", "memory"):
+        yield f"the limit was reached while loading {result.checkpoint}: allow more {result.stop}"
+    if (omission := result.request.omission) is not None and result.finding is None:
+        yield f"the verdict does not cover {omission.what}: {omission.remedy}"
+    if result.revision_note:
+        yield result.revision_note
+    if result.checkpoint_error:
+        yield f"the checkpoint {result.checkpoint} is out of date: {result.checkpoint_error}"
+    if result.request.audit == "all" and not result.audit_is_complete:
+        yield f"the audit stopped early, after {plural(result.audited, 'run')}"
+
+
+def _list_decided_liveness(result: Result) -> list[str]:
+    return [
+        checked.name
+        for checked in result.properties
+        if checked.kind in LIVENESS and checked.name not in result.undecided
+    ]
+
+
+def _explain_unchecked(result: Result) -> str:
+    if result.merged and result.is_finished:
+        return "needs a view that keeps what the steps depend on"
+    return "cannot be checked by random walks" if result.stop == "walks" else "needs a finished search"
+
+
+def _abbreviate_names(names: Sequence[str]) -> str:
+    return ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
+
+
+def _format_scope(result: Result) -> str:
+    """Return the scope of the verdict "holds"."""
+    if result.stop == "depth":
+        frontier, verb = plural(result.frontier, "state"), "was" if result.frontier == 1 else "were"
+        return f" up to depth {result.depth} ({frontier} at that depth {verb} not expanded)"
+    if result.merged:
+        within = " and within its bound" if result.pruned else ""
+        return f" under its view{within}, in all {plural(result.states, 'state')}"
+    if result.pruned:
+        return f" within its bound, in all {plural(result.states, 'state')}"
+    return f" in all its {plural(result.states, 'state')}"
+
+
+def _format_exceptions(result: Result) -> str:
+    """Return the phrase for the advisory properties that are false."""
+    names = [omission.what for omission in result.account.left_out if FAILED_ADVISORY in omission.reason]
+    return f", apart from {', '.join(names)}" if names else ""
+
+
+def _is_fully_checked(result: Result) -> bool:
+    """Return whether all reported states were checked.
+
+    An aborted saturation may not have checked the last.
+    """
+    return result.engine == "explicit" or result.depth is not None or result.stop == "exhausted"
+
+
+def _format_partly_checked(result: Result) -> str:
+    return f"{plural(result.states, 'state')} found but not all checked, {_format_stop(result)}"
+
+
+def _format_extent(result: Result) -> str:
+    """Describe how much an undecided search covered, and why it stopped."""
+    states = plural(result.states, "state")
+    if result.stop == "walks":
+        walks = plural(result.request.walks or 0, "random walk")
+        return f"{states} on {walks} of up to {plural(result.request.length, 'step')}"
+    return f"{states}, {_format_stop(result)}"
+
+
+def _format_stop(result: Result) -> str:
+    request = result.request
+    match result.stop:
+        case "time":
+            return f"then the time limit of {format_duration(request.time or 0)} was reached"
+        case "workers":
+            return "then too many cluster workers were lost"
+        case "memory" if request.cluster:
+            return "then a cluster process ran out of memory"
+        case "memory":
+            return f"then the memory limit of {format_size(request.memory or 0)} was reached"
+        case "exhausted" | "depth":
+            return f"but {_abbreviate_names(result.unchecked_liveness)} was not checked"
+        case "states":
+            return "then the state limit was reached" if request.states else "then the state store was full"
+        case _:
+            return "then it was interrupted"
+
+
+def _format_violation(result: Result) -> str:
+    """Return the headline of a violated or invalid model."""
+    finding, model = result.finding, result.model
+    assert finding is not None
+    steps = len(result.trace.steps) if result.trace is not None else 0
+    after = f"after {plural(steps, 'step')}" if steps else "at the start"
+    under = " under its view" if result.rests_on_view else ""
+    match finding.kind:
+        case "always" | "lemma":
+            return f"{model} violates {_format_property(finding)}, {after}"
+        case "every_step":
+            return f"{model} violates {_format_property(finding)}, in step {steps}"
+        case "linearizable" | "sequentially_consistent":
+            return f"{model} violates {_format_property(finding)}: not {_ADJECTIVES[finding.kind]}, {after}"
+        case "sometimes":
+            return f"{model} never reaches {' and '.join(result.unreached)}{_format_range(result)}"
+        case "recoverable":
+            return f"{model} violates {_format_property(finding)}: {after}, its goal is unreachable{under}"
+        case kind if kind in LIVENESS:
+            return f"{model} violates {_format_property(finding)}: {_format_lasso(result)}{under}"
+        case "deadlock":
+            return (
+                f"{model} deadlocks {after}: no action is enabled, and no @ends method marks the state "
+                "as terminal"
+            )
+        case "initial":
+            return f"{model} violates {finding.name}: the abstract model does not allow its initial state"
+        case "refines":
+            return f"{model} violates {finding.name}: the abstract model does not allow step {steps}"
+        case _:
+            raised = finding.failure.kind if finding.failure else "an exception"
+            return f"{model} is invalid: the model raised {raised} in {finding.name}, {after}"
+
+
+def _format_property(finding: Finding) -> str:
+    """Return the name of the violated property with its arguments."""
+    return finding.name + (f" for {finding.arguments_text}" if finding.arguments_text else "")
+
+
+def _format_lasso(result: Result) -> str:
+    trace = result.trace
+    assert trace is not None
+    assert trace.loop is not None
+    after = f"after {plural(trace.loop, 'step')}" if trace.loop else "from the start"
+    cycle = len(trace.steps) - trace.loop
+    return (
+        f"{after}, {plural(cycle, 'step')} can repeat forever"
+        if cycle
+        else f"{after}, it can stutter forever"
+    )
+
+
+def _format_symmetry(stats: SymmetryStats, qualifier: str) -> Iterator[tuple[str, str]]:
+    if stats.classes:
+        nodes = " and of ".join(map(", ".join, stats.classes))
+        yield "visited", f"{stats.visited:,} {qualifier}; the others differ only by a renaming of {nodes}"
+    yield from (("symmetry", reason) for reason in stats.refused)
+
+
+def _format_range(result: Result) -> str:
+    """Return the phrase that qualifies "not reached" and "never taken"."""
+    match result.stop:
+        case "depth":
+            return f" up to depth {result.depth}"
+        case "exhausted":
+            under = " under its view" if result.merged else ""
+            within = " within its bound" if result.pruned else ""
+            return f" in any of {plural(result.states, 'state')}{under}{within}"
+        case _:
+            return " in the explored states"
+
+
+def _format_cost(result: Result) -> Iterator[tuple[str, str]]:
+    cost = f"{format_duration(result.seconds)}, {plural(result.python_calls, 'Python call')}"
+    if is_slow := is_mostly_python(result.python_seconds, result.seconds):
+        cost += f" and {format_duration(result.python_seconds)} in Python"
+    if result.nodes is None:
+        yield "cost", f"{cost}, {result.bytes_per_state:.1f} bytes per state"
+    else:
+        yield "cost", f"{cost}, a diagram of {plural(result.nodes, 'node')} for all states"
+    if is_slow:
+        yield from format_summary_rows(result.profile, result.python_seconds)
+
+
+def _format_summary(result: Result) -> Iterator[tuple[str, str]]:
+    """Yield the statistics as (label, text) rows."""
+    covered = [plural(result.states, "state")]
+    if result.transitions is not None:
+        covered.append(plural(result.transitions, "transition"))
+    if result.stop in ("exhausted", "depth") and result.depth is not None:
+        covered.append(f"{plural(result.depth, 'step')} deep")
+    yield "covered", ", ".join(covered)
+    if result.symmetry is not None:
+        yield from _format_symmetry(
+            result.symmetry, "including those past the bound" if result.pruned else "of them"
+        )
+    if result.merged:
+        yield "merged", f"{plural(result.merged, 'more state')} with the view of an earlier one"
+    if result.verdict is Verdict.HOLDS and (checked := _list_checked(result)):
+        yield "checked", ", ".join(checked)
+    if result.verdict is Verdict.HOLDS and _checks_nothing(result) and result.terminal_states:
+        states = plural(result.terminal_states, "state")
+        yield "terminal", f"{states} with no enabled step; --deadlock shows a run to the nearest"
+    if result.stuck:
+        yield "stuck", f"{plural(result.stuck, 'state')} cannot reach the goal"
+    beyond = []
+    if result.frontier and result.stop != "depth":
+        beyond.append(f"{plural(result.frontier, 'state')} not yet expanded")
+    if result.pruned:
+        beyond.append(f"{plural(result.pruned, 'state')} past the bound")
+    if beyond and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield "skipped", f"the successors of {' and '.join(beyond)}"
+    reached = [
+        goal.name if goal.depth is None else f"{goal.name} after {plural(goal.depth, 'step')}"
+        for goal in result.goals
+        if goal.reached
+    ]
+    if reached and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield "reached", ", ".join(reached)
+    counted = [
+        f"{name} in {plural(states, 'state')}" for name, states in result.counts.items() if states is not None
+    ]
+    if counted and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield "counted", ", ".join(counted)
+    yield from _format_cost(result)
+    if stats := result.cluster:
+        lost = f"; {plural(stats.losses, 'round')} repeated after losing a worker" if stats.losses else ""
+        yield "cluster", f"{plural(stats.workers, 'worker')}{lost}" if stats.workers else "not used"
+    if result.race:
+        yield "engines", result.race
+    if result.checkpoint and result.verdict is Verdict.UNDECIDED and not result.is_finished:
+        yield "resume", f"dscheck resume {quote(result.checkpoint)}"
+
+
+def _describe_property(result: Result, checked: CheckedProperty) -> Row:
+    """Return a property's row on the page of a search without a violation."""
+    if any(goal.name == checked.name and goal.reached for goal in result.goals):
+        status, role = "reached", "good"
+    elif checked.name in result.unreached:
+        status, role = f"not reached{_format_range(result)}", "warning"
+    elif reason := dict(result.vacuous).get(checked.name):
+        status, role = f"vacuous: {reason}", "warning"
+    elif result.verdict is not Verdict.HOLDS or checked.name in result.undecided:
+        status, role = "undecided", "warning"
+    elif result.stop == "depth":
+        status, role = f"holds up to depth {result.depth}", "good"
+    else:
+        status, role = f"holds{_format_scope(result)}", "good"
+    return Row([checked.name, f"@{checked.kind}", status], role)

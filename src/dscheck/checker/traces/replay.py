@@ -15,12 +15,20 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import build_step, build_trace, count_messages, format_variables
 from dscheck.checker.traces.operations import explain_operations
-from dscheck.checker.traces.pictures.page import PageContent, render_page
+from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.reproduce import reproduce_finding
-from dscheck.checker.traces.terminal import format_replay
+from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.errors import DscheckError, HiddenState
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import (
+    Fact,
+    Facts,
+    Figure,
+    Preformatted,
+    Report,
+)
 from dscheck.common.stored import RESULT, StoredFileError
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -88,23 +96,26 @@ class Replay(Outcome):
             return "The trace still applies, but the violation no longer occurs"
         return f"The trace still applies, and {self.finding.name} still fails at its end"
 
+    def report(self) -> Report:
+        facts = [Fact.warning(self.revision_note)] if self.revision_note else []
+        facts += [Fact("changed", difference) for difference in self.differences]
+        if self.obstacle is not None:
+            facts.append(Fact("stopped", f"step {len(self.trace.steps) + 1}: {self.obstacle}"))
+        evidence = Figure(
+            lambda: render_evidence(self.trace, self.finding),
+            fallback=[Preformatted(format_counterexample(self.trace, self.finding))],
+        )
+        return Report(self.sentence(), self.verdict, [Facts(facts), evidence])
+
     def lines(self) -> Iterator[Line]:
-        return format_replay(self)
+        return render_lines(self.report())
 
     def __bool__(self) -> bool:
         """Return whether all steps still apply and the violation is gone."""
         return self.obstacle is None and self.finding is None
 
     def to_html(self) -> str:
-        obstacle = () if self.obstacle is None else (f"step {len(self.trace.steps) + 1}: {self.obstacle}",)
-        content = PageContent(
-            title=self.sentence(),
-            kind="unknown" if self.finding is None else "broken",
-            warnings=(*filter(None, [self.revision_note]), *self.differences, *obstacle),
-            finding=self.finding,
-            trace=self.trace,
-        )
-        return render_page(content)
+        return render_trace_page(self.report(), self.trace)
 
 
 def replay(saved: Mapping[str, Any], model: Model) -> Replay:

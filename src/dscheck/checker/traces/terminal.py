@@ -9,7 +9,6 @@ from dscheck.common.text import Line
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
-    from dscheck.checker.traces.replay import Replay
     from dscheck.checker.traces.trace import Step, Trace
 
 
@@ -53,10 +52,28 @@ def format_step(step: Step) -> Iterator[Line]:
         yield Line(role(message, "sent"), f"     + {message}")
 
 
+def format_counterexample(trace: Trace, finding: Finding | None) -> list[Line]:
+    """Return the trace, followed by the violation at its end if there is one."""
+    lines = list(format_trace(trace))
+    if finding is not None:
+        lines += format_finding(finding)
+    return lines
+
+
+def format_caption(finding: Finding) -> str:
+    """Return the label for reasons that are false conditions. Other reasons are sentences, and need none."""
+    if not finding.reasons or finding.kind not in ("always", "lemma", "every_step"):
+        return ""
+    subject = "this condition is" if len(finding.reasons) == 1 else "these conditions are"
+    return f"{subject} false:"
+
+
 def format_finding(finding: Finding) -> Iterator[Line]:
     """Yield the failed part of the property with its values, or the model's exception."""
     if finding.reasons or finding.failure:
         yield Line("plain", "")
+    if caption := format_caption(finding):
+        yield Line("bad", f"     {caption}")
     for reason in finding.reasons:
         yield Line("plain", f"     {reason.condition}")
         yield from (Line("change", f"       {name} = {value}") for name, value in reason.values)
@@ -66,17 +83,3 @@ def format_finding(finding: Finding) -> Iterator[Line]:
             yield Line("note", f"       {failure.where}")
         if failure.line:
             yield Line("note", f"         {failure.line}")
-
-
-def format_replay(outcome: Replay) -> Iterator[Line]:
-    """Yield the verdict of a replay, its differences from the saved trace, and the current trace."""
-    yield Line("bad" if outcome.finding is not None else "warning", outcome.sentence())
-    if outcome.revision_note:
-        yield Line("warning", f"  {outcome.revision_note}")
-    yield from (Line("note", f"  {difference}") for difference in outcome.differences)
-    if outcome.obstacle is not None:
-        yield Line("note", f"  step {len(outcome.trace.steps) + 1}: {outcome.obstacle}")
-    yield Line("plain", "")
-    yield from format_trace(outcome.trace)
-    if outcome.finding is not None:
-        yield from format_finding(outcome.finding)

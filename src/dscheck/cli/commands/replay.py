@@ -21,7 +21,7 @@ from dscheck.checker.traces.replay import (
     read_saved_revision,
     replay_saved,
 )
-from dscheck.checker.traces.terminal import format_finding, format_replay, format_step
+from dscheck.checker.traces.terminal import format_finding, format_step
 from dscheck.checker.traces.trace import Trace
 from dscheck.cli.loading import is_trusted, load
 from dscheck.cli.model_errors import located_errors
@@ -88,7 +88,7 @@ def replay(
     if step:
         _step_through(outcome)
     else:
-        show(format_replay(outcome), err=_outputs.uses_stdout(output_files))
+        show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
 
 

@@ -4,20 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
-from typing import Any, Final
+from typing import Any
 
-from dscheck.checker.traces.pictures.page import PageContent, render_page
+from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.html import render_block
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import (
+    Fact,
+    Facts,
+    Figure,
+    Preformatted,
+    Report,
+)
 from dscheck.common.stored import CONFORMANCE
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.testing.model_based.accounting import Share
-
-_ROLES: Final = {Verdict.HOLDS: "good", Verdict.VIOLATED: "bad", Verdict.UNDECIDED: "warning"}
-_CSS_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.VIOLATED: "broken", Verdict.UNDECIDED: "unknown"}
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -37,24 +43,23 @@ class Conformance(Outcome):
     def sentence(self) -> str:
         return self.headline
 
-    def _list_coverage(self) -> list[str]:
-        return [f"{'covered':<9} {'; '.join(map(str, self.shares))}"] if self.shares else []
+    def report(self) -> Report:
+        steps = [] if self.trace is None else list(format_trace(self.trace))
+        facts = [Fact("covered", "; ".join(map(str, self.shares)), "note")] if self.shares else []
+        reasons = Preformatted([Line("plain", f"     {reason}") for reason in self.reasons])
+        evidence = Figure(
+            lambda: render_block(reasons) + render_evidence(self.trace, None),
+            fallback=[Preformatted(steps), reasons],
+        )
+        return Report(self.headline, self.verdict, [evidence, Facts(facts + self.account.facts())])
 
     def lines(self) -> Iterator[Line]:
-        yield Line(_ROLES[self.verdict], self.headline)
-        if self.trace is not None:
-            yield Line("plain", "")
-            if steps := list(format_trace(self.trace)):
-                yield from (*steps, Line("plain", ""))
-            yield from (Line("plain", f"     {reason}") for reason in self.reasons)
-        yield from (Line("note", f"  {text}") for text in self._list_coverage())
-        yield from self.account.lines()
+        return render_lines(self.report())
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/adapters.md describes it."""
         return {
-            "schema": CONFORMANCE.schema,
-            "verdict": self.verdict.value,
+            **CONFORMANCE.header(self.verdict, self.account.warnings),
             "sentence": self.headline,
             "model": {"name": self.model, "params": dict(self.params)},
             "reasons": list(self.reasons),
@@ -65,14 +70,4 @@ class Conformance(Outcome):
 
     def to_html(self) -> str:
         """Return a page with the reasons and a sequence diagram of the trace."""
-        rows = (*self.account.rows(), *self.account.doubt_rows())
-        facts = (f"{title}: {text}" if title else text for title, text in rows)
-        content = PageContent(
-            title=self.headline,
-            kind=_CSS_CLASSES[self.verdict],
-            facts=(*self._list_coverage(), *facts),
-            warnings=tuple(reason for reason in self.reasons if not reason.startswith(" ")),
-            quotation="\n".join(reason for reason in self.reasons if reason.startswith(" ")),
-            trace=self.trace,
-        )
-        return render_page(content)
+        return render_trace_page(self.report(), self.trace)

@@ -15,6 +15,7 @@ from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.checker.search.temporal.liveness import NEED_FAIRNESS
 from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -57,7 +58,7 @@ def describe_zero_budgets(model: Model) -> Iterator[str]:
     """Yield the assumption that faults with a budget of 0 never happen, if there are any."""
     layout = model.layout
     if names := [place.name for fault, place in layout.budgets.items() if not can_happen(layout, fault)]:
-        yield f"no {', '.join(names)} (fault budget 0)"
+        yield join_with_and(f"no {name}" for name in names)
 
 
 def find_revision_omissions(model: Model) -> Iterator[Omission]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
@@ -10,6 +10,15 @@ from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.trace import Trace
+from dscheck.common.report.tree import (
+    Block,
+    Preformatted,
+    Report,
+    Row,
+    Section,
+    Table,
+)
+from dscheck.common.text import Line
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
@@ -132,3 +141,22 @@ def _format_values(system: System, slot_values: list[list[int]]) -> dict[str, tu
         values = [slots.decode(place, number) for number in numbers]
         formatted[str(place)] = tuple(map(format_value, sorted(values, key=order)))
     return formatted
+
+
+def describe_coverage(coverage: Coverage) -> Iterator[Block]:
+    """Yield the counts of each action, the values of each variable, and the trace to each goal."""
+    actions = []
+    for action in coverage.actions:
+        counts = ["" if count is None else f"{count:,}" for count in (action.enabled, action.taken)]
+        actions.append(Row([action.name, *counts], "warning" if action.taken == 0 else "plain"))
+    yield Table(["action", "enabled", "taken"], actions, right_aligned=(1, 2))
+    variables = [Row([name, _abbreviate_values(values)]) for name, values in coverage.values.items()]
+    yield Table(["variable", "values"], variables)
+    for name, trace in coverage.goals.items():
+        steps = [Line("plain", f"{number:5}  {step.label}") for number, step in enumerate(trace.steps, 1)]
+        yield Section(f"trace to {name}", [Preformatted(steps)])
+
+
+def _abbreviate_values(values: tuple[str, ...], limit: int = 8) -> str:
+    shown = ", ".join(values[:limit])
+    return shown if len(values) <= limit else f"{shown}, ... {len(values):,} in all"

@@ -9,7 +9,11 @@ from typing import Final
 
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.common.formatting import format_duration
-from dscheck.common.text import Line, escape_unprintable
+from dscheck.common.report.tree import (
+    Row,
+    Table,
+)
+from dscheck.common.text import escape_unprintable
 
 _MIN_PYTHON_SECONDS: Final = 1.0
 _MIN_SHARE: Final = 0.1
@@ -49,22 +53,21 @@ def format_summary_rows(costs: Sequence[MethodCost], python_seconds: float) -> I
             yield "change", source
 
 
-def format_table(costs: Sequence[MethodCost]) -> Iterator[Line]:
+def tabulate_costs(costs: Sequence[MethodCost]) -> Table:
     total = sum(cost.seconds for cost in costs) or 1.0
-    rows = [("method", "time", "share", "tracked runs", "direct runs", "line that reads most")]
-    rows += [
-        (
-            *(cost.name, format_duration(cost.seconds), f"{cost.seconds / total:.0%}"),
-            *(f"{cost.tracked_runs:,}", f"{cost.direct_runs:,}"),
+    header = ["method", "time", "share", "tracked runs", "direct runs", "line that reads most"]
+    rows = []
+    for cost in costs:
+        cells = [
+            cost.name,
+            format_duration(cost.seconds),
+            f"{cost.seconds / total:.0%}",
+            f"{cost.tracked_runs:,}",
+            f"{cost.direct_runs:,}",
             f"{_format_location(cost)}  {_read_source(cost)}" if cost.file else "",
-        )
-        for cost in costs
-    ]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    yield Line("plain", "")
-    for index, (name, *numbers, line) in enumerate(rows):
-        cells = [name.ljust(widths[0]), *map(str.rjust, numbers, widths[1:]), line]
-        yield Line("plain" if index else "heading", f"  {'  '.join(cells)}".rstrip())
+        ]
+        rows.append(Row(cells))
+    return Table(header, rows, right_aligned=range(1, 5))
 
 
 def _format_location(cost: MethodCost) -> str:

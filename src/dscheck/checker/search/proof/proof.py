@@ -8,11 +8,12 @@ from typing import Annotated, Any, Final
 
 from dscheck._compat import aliases
 from dscheck.checker.search.outcome import ModelOutcome
-from dscheck.checker.search.proof import terminal
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
 from dscheck.checker.search.request import PROPERTIES
 from dscheck.checker.traces.finding import Finding
+from dscheck.checker.traces.terminal import format_finding, format_start, format_step
 from dscheck.checker.traces.trace import Trace, TraceMessage
+from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.options import (
     MEMORY,
     STRICT,
@@ -20,12 +21,15 @@ from dscheck.common.options import (
     Option,
     require_positive,
 )
+from dscheck.common.report.tree import (
+    Block,
+    Figure,
+    Paragraph,
+    Preformatted,
+)
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
-
-SCHEMA: Final = PROOF.schema
-"""The version of the `Proof.to_json` format. A change that would mislead old readers needs a new one."""
-
+from dscheck.common.verdict import Verdict
 
 DEFAULT_SEARCH_STATES: Final = 20_000
 """The size of the base-case search. This takes a second or two."""
@@ -133,17 +137,17 @@ class Proof(ModelOutcome):
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        return tuple(terminal.format_warnings(self))
+        return tuple(_format_warnings(self))
 
     @property
     def evidence(self) -> tuple[Finding | None, Trace | None]:
         return super().evidence if self.cti is None else (self.cti.finding, self.cti.trace)
 
     def sentence(self) -> str:
-        return terminal.format_headline(self)
+        return _format_headline(self)
 
     def summary_rows(self) -> Iterator[tuple[str, str]]:
-        return terminal.format_summary(self)
+        return _format_summary(self)
 
     def account_rows(self) -> Iterator[tuple[str, str]]:
         """Yield the assumptions only: `summary_rows` has the rest."""
@@ -151,16 +155,29 @@ class Proof(ModelOutcome):
 
     def summary_lines(self) -> Iterator[str]:
         yield from super().summary_lines()
-        if self.cti is not None and self.cti.in_flight:
-            yield f"in flight before the first step: {', '.join(map(str, self.cti.in_flight))}"
+        if in_flight := self._describe_in_flight():
+            yield in_flight
 
-    def _format_evidence(self) -> Iterator[Line]:
-        return super()._format_evidence() if self.cti is None else terminal.format_cti(self.cti)
+    def _describe_in_flight(self) -> str:
+        if self.cti is None or not self.cti.in_flight:
+            return ""
+        return f"in flight before the first step: {', '.join(map(str, self.cti.in_flight))}"
+
+    def _build_details(self) -> Iterator[Block]:
+        if self.cti is None:
+            yield from super()._build_details()
+        else:
+            yield Figure(self._draw_evidence, fallback=[Preformatted(list(_format_cti(self.cti)))])
+
+    def _draw_evidence(self) -> str:
+        from dscheck.common.report.html import render_block  # slow to import, and seldom needed
+
+        return render_block(Paragraph(self._describe_in_flight())) + super()._draw_evidence()
 
     def to_json(self) -> dict[str, Any]:
         """Return the proof as JSON-compatible data, as described in docs/reference/proof-json.md."""
         return {
-            **self._header_json(SCHEMA),
+            **self._header_json(PROOF),
             "properties": list(self.properties),
             "lemmas": list(self.lemmas),
             "dropped": list(self.dropped),
@@ -178,3 +195,117 @@ class Proof(ModelOutcome):
                 "audited": self.audited,
             },
         }
+
+
+def _format_headline(proof: Proof) -> str:
+    """Return the verdict in one line."""
+    if proof.verdict is Verdict.HOLDS:
+        verb = "holds" if len(proof.properties) == 1 else "hold"
+        scope = " within its bound" if proof.is_bounded else ""
+        return f"{proof.model} is proved: {join_with_and(proof.properties)} {verb} in every state{scope}"
+    if proof.cti is not None:
+        return f"{proof.model} is not proved: {_summarize_cti(proof.cti)}"
+    if proof.finding is not None:
+        return _format_violation(proof)
+    return f"{proof.model} is undecided: {_format_stop(proof)}"
+
+
+def _format_warnings(proof: Proof) -> Iterator[str]:
+    """Yield the caveats that weaken the verdict."""
+    if not proof.is_closed:
+        yield (
+            "the proof covers only the values seen in the base case: "
+            "limit unbounded variables with a @lemma or a @bound"
+        )
+    yield from proof.mistakes
+    if proof.revision_note:
+        yield proof.revision_note
+
+
+def _summarize_cti(cti: Cti) -> str:
+    finding = cti.finding
+    suffix = f" for {finding.arguments_text}" if finding.arguments_text else ""
+    if finding.kind == "fault":
+        raised = finding.failure.kind if finding.failure else "an exception"
+        return f"in a state that satisfies all invariants, {cti.label} raises {raised} in {finding.name}"
+    kind = "lemma " if finding.kind == "lemma" else ""
+    return f"a step violates {kind}{finding.name}{suffix}"
+
+
+def _format_violation(proof: Proof) -> str:
+    finding, trace = proof.finding, proof.trace
+    assert finding is not None
+    steps = len(trace.steps) if trace is not None else 0
+    after = f"after {plural(steps, 'step')}" if steps else "at the start"
+    if finding.kind == "fault":
+        raised = finding.failure.kind if finding.failure else "an exception"
+        return f"{proof.model} is invalid: the model raised {raised} in {finding.name}, {after}"
+    kind = "lemma " if finding.kind == "lemma" else ""
+    suffix = f" for {finding.arguments_text}" if finding.arguments_text else ""
+    return f"{proof.model} violates {kind}{finding.name}{suffix}, {after}"
+
+
+def _format_stop(proof: Proof) -> str:
+    match proof.stop:
+        case "domains":
+            assert proof.base_case is not None, "domains come from a search"
+            names = join_with_and(proof.properties)
+            seen = f"the values seen in {plural(proof.base_case.states, 'state')}"
+            return f"some variables are unbounded; from {seen}, no step violates {names}"
+        case "proved" if proof.account.exercised:
+            return proof.account.obstacle
+        case "proved":
+            return "no initial state is within its bound"
+        case "time":
+            return f"the time limit of {format_duration(proof.request.time or 0)} was reached"
+        case "memory":
+            return "the memory limit was reached"
+        case "interrupted":
+            return "it was interrupted"
+    return f"Z3 gave up: {proof.stop}"
+
+
+def _format_summary(proof: Proof) -> Iterator[tuple[str, str]]:
+    """Yield the statistics as (label, text) rows."""
+    if proof.lemmas:
+        yield "with", f"lemma{'s' if len(proof.lemmas) > 1 else ''} {', '.join(proof.lemmas)}"
+    if proof.dropped:
+        yield "dropped", f"{', '.join(proof.dropped)}: not inductive"
+    covered = proof.covered
+    if not covered.footprints and proof.base_case is not None:  # the base case was enough
+        yield "searched", f"{plural(proof.base_case.states, 'state')}; the inductive step was not run"
+    prefix = "" if proof.verdict is Verdict.HOLDS else f"{covered.checked:,} of "
+    rules = f"{prefix}{plural(covered.rules, 'rule')}"
+    rules += f" by {proof.request.k}-induction" if proof.request.k > 1 else ""
+    places = f"{plural(covered.slots, 'slot')} with {plural(covered.values, 'value')}"
+    if covered.footprints:
+        yield "covered", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
+    if proof.cti is not None:
+        yield "reachable", _format_reachability(proof)
+    if proof.unchecked_properties:
+        yield "unchecked", ", ".join(f"{name} ({kind})" for name, kind in proof.unchecked_properties)
+    cost = f"{format_duration(proof.seconds)}, {plural(proof.python_calls, 'Python call')}"
+    yield "cost", f"{cost}, {plural(proof.solver_queries, 'Z3 call')}"
+
+
+def _format_reachability(proof: Proof) -> str:
+    """Describe whether the first state of the CTI is reachable."""
+    base_case = proof.base_case
+    assert base_case is not None, "the base case precedes any CTI"
+    states = plural(base_case.states, "state")
+    if base_case.is_complete:
+        return f"no: the trace's first state is not among the model's {states}"
+    return f"unknown: the trace's first state is not among the {states} searched (depth {base_case.depth})"
+
+
+def _format_cti(cti: Cti) -> Iterator[Line]:
+    """Yield the first state of a CTI, its steps, and the violation after the last."""
+    yield Line("step", "     before")
+    yield from format_start(cti.trace)
+    yield from (Line("sent", f"       in flight: {message}") for message in cti.in_flight)
+    for number, step in enumerate(cti.trace.steps, 1):
+        yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
+        yield from format_step(step)
+    if cti.finding.kind == "fault":
+        yield Line("step", f"{len(cti.trace.steps) + 1:3}  {cti.label}")
+    yield from format_finding(cti.finding)

@@ -6,7 +6,10 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.search.reports.sarif import make_relative
-from dscheck.common.junit import Case, render_suite
+from dscheck.common.report.junit import render_suite
+from dscheck.common.report.tree import (
+    Check,
+)
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -15,18 +18,18 @@ if TYPE_CHECKING:
 
 def render_junit(result: Result) -> str:
     """Return the file's text. An undecided search is an error, never a success."""
-    return render_suite(result.model, result.seconds, _list_test_cases(result), str(result))
+    return render_suite(result.report(), _list_test_cases(result), result.model, result.seconds)
 
 
-def _list_test_cases(result: Result) -> Iterator[Case]:
+def _list_test_cases(result: Result) -> Iterator[Check]:
     """Yield a case for each property, for deadlock, and for the search itself."""
     for checked in result.properties:
         problem = _find_problem(result, checked.name)
-        yield Case(checked.name, problem, file=make_relative(checked.file), line=checked.line)
+        yield Check(checked.name, problem, file=make_relative(checked.file), line=checked.line)
     if result.request.deadlock:
-        yield Case("deadlock", _find_problem(result, "deadlock"))
+        yield Check("deadlock", _find_problem(result, "deadlock"))
     is_inconclusive = result.verdict in (Verdict.UNDECIDED, Verdict.INVALID)
-    yield Case("search", ("error", result.sentence()) if is_inconclusive else None, result.account)
+    yield Check("search", ("error", result.sentence()) if is_inconclusive else None, result.account.facts())
 
 
 def _find_problem(result: Result, name: str) -> tuple[str, str] | None:

@@ -10,9 +10,14 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
-from dscheck.checker.traces.terminal import format_step
+from dscheck.checker.traces.terminal import format_caption, format_step
 from dscheck.common.formatting import plural
 from dscheck.common.html.document import document
+from dscheck.common.report import html
+from dscheck.common.report.tree import (
+    Paragraph,
+    Report,
+)
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
@@ -61,10 +66,27 @@ def _render_header(content: PageContent) -> Iterator[str]:
         yield f'<section><pre style="overflow-x: auto">{escape(content.quotation)}</pre></section>'
 
 
+def render_trace_page(report: Report, trace: Trace | None) -> str:
+    """Return the page of a report, with the data from which the state inspector shows `trace`."""
+    data = {"start": [], "steps": []} if trace is None else _build_script_data(trace)
+    return html.render_page(report, __package__, data)
+
+
+def render_evidence(trace: Trace | None, finding: Finding | None) -> str:
+    """Return the HTML of the finding and of the trace's diagram, for a `Figure` of such a page."""
+    parts: list[str] = []
+    if finding is not None:
+        parts += _render_finding(finding)
+    if trace is not None and trace.steps:
+        parts += _render_diagram(trace, finding)
+    return "\n".join(parts)
+
+
 def _render_finding(finding: Finding) -> Iterator[str]:
     """Render the failed part of the property with its values, or the model's exception."""
     suffix = f" <small>for {escape(finding.arguments_text)}</small>" if finding.arguments_text else ""
     yield f"<section><h2>{escape(finding.name)}{suffix}</h2>"
+    yield html.render_block(Paragraph(format_caption(finding), "note"))
     for reason in finding.reasons:
         yield f'<p class="sentence"><code>{escape(reason.condition)}</code></p>'
         if reason.values:
