@@ -59,4 +59,4 @@ def test_progress_on_a_terminal_stays_in_one_row_and_is_erased(
         update({"length": 200})
         update({"length": 2})
     rows = click.unstyle(capsys.readouterr().err).split("\r")
-    assert rows == ["", "x" * 79, "xx".ljust(79), " " * 79, ""]
+    assert rows == ["", "x" * 76 + "...", "xx".ljust(79), " " * 79, ""]

@@ -81,7 +81,8 @@ class _ProgressLine:
             return
         # A carriage return goes back only one row, so the text must not wrap.
         width = _measure_stderr() - 1
-        text = line.text.ljust(self._length)[:width]
+        text = line.text if len(line.text) <= width else line.text[: width - 3] + "..."
+        text = text.ljust(min(self._length, width))  # covers the previous text
         self._length = len(text)
         write_stream("\r" + click.style(text, dim=True), err=True)
 
