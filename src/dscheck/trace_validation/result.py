@@ -2,19 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.itf import render_itf
-from dscheck.checker.traces.pictures.page import PageContent, render_page
+from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
+from dscheck.checker.traces.pictures.sequence import MODEL_LANE, REJECTED
 from dscheck.checker.traces.terminal import format_finding, format_start, format_step
-from dscheck.checker.traces.trace import Trace
+from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.account import Account
 from dscheck.common.formatting import format_duration, plural, shorten
-from dscheck.common.junit import Case, render_suite
 from dscheck.common.outcome import Outcome
+from dscheck.common.report.junit import render_suite
+from dscheck.common.report.text import VERDICT_ROLES, render_lines
+from dscheck.common.report.tree import (
+    Block,
+    Check,
+    Fact,
+    Facts,
+    Figure,
+    Paragraph,
+    Preformatted,
+    Report,
+    Section,
+)
 from dscheck.common.stored import VALIDATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -23,10 +36,9 @@ _PRINTED_STEPS: Final = 4
 _PRINTED_EFFECTS: Final = 4
 _PRINTED_STATES: Final = 6
 _PRINTED_RUNS: Final = 10
-_RUN_VERDICTS: Final = {Verdict.VIOLATED: "refuted", Verdict.UNDECIDED: "undecided", Verdict.HOLDS: "fits"}
+_RUN_LABELS: Final = {Verdict.VIOLATED: "refuted", Verdict.UNDECIDED: "undecided", Verdict.HOLDS: "fits"}
+"""From the worst verdict to the best."""
 _MAX_WIDTH: Final = 200
-_ROLES: Final = {Verdict.HOLDS: "good", Verdict.VIOLATED: "bad", Verdict.UNDECIDED: "warning"}
-_CSS_CLASSES: Final = {Verdict.HOLDS: "kept", Verdict.VIOLATED: "broken", Verdict.UNDECIDED: "unknown"}
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -53,6 +65,8 @@ class Validation(Outcome):
     """The last steps of the run that got furthest; the whole run for a story, or with `keep_run`."""
     step_lines: tuple[str, ...] = ()
     """The place in the log of each step of the trace."""
+    rejected_step: Step | None = None
+    """The step at `line`, which the model cannot take after the trace; None if a property is violated."""
     states: tuple[Mapping[str, str], ...] = ()
     """With `until`: the variables of each possible state at that line."""
     events: int = 0
@@ -74,85 +88,19 @@ class Validation(Outcome):
         return self.headline
 
     def lines(self) -> Iterator[Line]:
-        yield Line(_ROLES[self.verdict], self.headline)
-        yield from (Line("plain", f"  {text}") for text in self._list_reasons())
-        if self.finding is not None:
-            yield from format_finding(self.finding)
-        if self.runs:
-            yield Line("plain", "")
-            yield from (
-                Line(_ROLES[verdict], f"  {name:<9} {text}") for verdict, name, text in self._list_runs()
-            )
-        if self.verdict is not Verdict.VIOLATED or self.runs:
-            yield Line("plain", "")
-            yield from self.account.lines()
-            yield from (Line("warning", f"  {'warning':<9} {text}") for text in self._list_warnings())
-            yield Line("note", f"  {'cost':<9} {format_duration(self.seconds)}")
-        if self.trace and self.trace.steps and not self.logs:
-            yield from self._format_story(self.trace)
-        elif self.trace and self.trace.steps and self.verdict is Verdict.VIOLATED:
-            yield from self._format_last_steps(self.trace)
-        yield from self._format_states()
-
-    def _list_reasons(self) -> list[str]:
-        return [*self.reasons, *([f"the record is {self.record}"] if self.record else [])]
-
-    def _list_warnings(self) -> tuple[str, ...]:
-        return () if self.account.strict else self.account.warnings  # they are doubts then
+        return render_lines(self._build_report())
 
     def describe_run(self) -> str:
         """Return one line on a result in `runs`, which begins with its name."""
-        name, text = str(self.run), plural(self.events, "event") if self else self.headline
-        return text if not self and text.startswith(name) else f"{shorten(name, _MAX_WIDTH)}: {text}"
-
-    def _list_runs(self) -> Iterator[tuple[Verdict, str, str]]:
-        """Yield a verdict, its name and a text for the first runs of each verdict, and for the rest."""
-        for verdict, name in _RUN_VERDICTS.items():
-            runs = [run for run in self.runs if run.verdict is verdict]
-            yield from ((verdict, name, run.describe_run()) for run in runs[:_PRINTED_RUNS])
-            if len(runs) > _PRINTED_RUNS:
-                yield verdict, name, f"{len(runs) - _PRINTED_RUNS:,} more; the JSON output lists them"
-
-    def _format_story(self, trace: Trace) -> Iterator[Line]:
-        yield Line("plain", "")
-        if trace.free or trace.in_flight:
-            yield Line("step", "  0  set-up")
-            yield from format_start(trace)
-        for number, (step, place) in enumerate(zip(trace.steps, self.step_lines, strict=True), 1):
-            yield Line(
-                "step" if place else "note", f"{number:3}  {step.label}" + f"  [{place}]" * bool(place)
-            )
-            yield from format_step(step)
-
-    def _format_last_steps(self, trace: Trace) -> Iterator[Line]:
-        yield Line("plain", "")
-        yield Line("heading", "  The last steps of the model:")
-        for step, place in list(zip(trace.steps, self.step_lines, strict=True))[-_PRINTED_STEPS:]:
-            yield Line("step", shorten(f"  {place}: {step.label}", _MAX_WIDTH))
-            effects = list(format_step(step))
-            yield from (Line(role, shorten(text, _MAX_WIDTH)) for role, text in effects[:_PRINTED_EFFECTS])
-            if effects[_PRINTED_EFFECTS:]:
-                yield Line("note", f"       and {len(effects) - _PRINTED_EFFECTS} more")
-
-    def _format_states(self) -> Iterator[Line]:
-        if not self.states:
-            return
-        first, count = self.states[0], len(self.states)
-        differing = [name for name, value in first.items() if any(one[name] != value for one in self.states)]
-        yield Line("plain", "")
-        yield Line("heading", "  The state there:" if count == 1 else f"  In all {count:,} possible states:")
-        yield from (Line("change", f"    {name} = {first[name]}") for name in first if name not in differing)
-        for number, state in enumerate(self.states[:_PRINTED_STATES] if count > 1 else (), 1):
-            yield Line("heading", f"  In state {number}:")
-            yield from (Line("change", f"    {name} = {state[name]}") for name in differing)
-        if count > _PRINTED_STATES:
-            yield Line("note", f"  The JSON output has the other {count - _PRINTED_STATES:,}.")
+        name = shorten(str(self.run), _MAX_WIDTH)
+        if self.verdict is Verdict.HOLDS:
+            return f"{name}: {plural(self.events, 'event')}"
+        return self.headline if self.headline.startswith(str(self.run)) else f"{name}: {self.headline}"
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/mappings.md describes it."""
         return {
-            "schema": VALIDATION.schema,
-            "verdict": self.verdict.value,
+            **VALIDATION.header(self.verdict, self.account.warnings),
             "sentence": self.headline,
             "model": {"name": self.model, "params": dict(self.params)},
             "logs": list(self.logs),
@@ -175,41 +123,141 @@ class Validation(Outcome):
 
     def to_html(self) -> str:
         """Return a page with the reasons and a sequence diagram of the trace."""
-        trace = self.trace
-        if trace is not None:
-            placed = zip(trace.steps, self.step_lines, strict=True)
-            trace = replace(trace, steps=tuple(replace(step, place=place) for step, place in placed))
-        rows = [(name, text) for _, name, text in self._list_runs()]
-        if self.verdict is not Verdict.VIOLATED or self.runs:
-            rows += (*self.account.rows(), *self.account.doubt_rows())
-            rows += (("warning", text) for text in self._list_warnings())
-        content = PageContent(
-            title=self.headline,
-            kind=_CSS_CLASSES[self.verdict],
-            facts=tuple(f"{title}: {text}" if title else text for title, text in rows),
-            warnings=tuple(self._list_reasons()),
-            finding=self.finding,
-            trace=trace,
-        )
-        return render_page(content)
+        return render_trace_page(self._build_report(), self._build_drawn_trace())
 
     def to_junit(self) -> str:
         """Return a JUnit XML report with a test case for each run."""
-        cases = [run._build_case() for run in self.runs]
-        if not self.runs or (not self and all(self.runs)):
-            cases.append(self._build_case())
-        return render_suite(self.model, self.seconds, cases, str(self))
-
-    def _build_case(self) -> Case:
-        kinds = {Verdict.VIOLATED: "failure", Verdict.UNDECIDED: "error"}
-        problem = (kinds[self.verdict], self.headline) if self.verdict in kinds else None
-        name, line = self.run or ", ".join(self.logs) or "story", self.line if self.logs else None
-        return Case(name, problem, self.account, self.file or "", line or 0)
+        checks = [run._build_check() for run in self.runs]
+        fails_only_as_whole = self.verdict is not Verdict.HOLDS and all(self.runs)
+        if not self.runs or fails_only_as_whole:
+            checks.append(self._build_check())
+        return render_suite(self._build_report(), checks, self.model, self.seconds)
 
     def to_itf(self) -> str | None:
         """Return the trace in the Informal Trace Format; None if there is none."""
-        return (
-            None
-            if self.trace is None
-            else render_itf(self.trace, self.headline, self.step_lines, self.params)
+        if self.trace is None:
+            return None
+        return render_itf(self.trace, self.headline, self.step_lines, self.params)
+
+    def _build_check(self) -> Check:
+        kinds = {Verdict.VIOLATED: "failure", Verdict.UNDECIDED: "error"}
+        problem = (kinds[self.verdict], self.headline) if self.verdict in kinds else None
+        name = self.run or ", ".join(self.logs) or "story"
+        line = self.line if self.logs else None
+        return Check(name, problem, self.account.facts(), self.file or "", line or 0)
+
+    def _build_report(self) -> Report:
+        account = Facts(list(self._list_account()))
+        evidence = Figure(
+            lambda: render_evidence(self._build_drawn_trace(), self.finding), list(self._list_evidence())
         )
+        blocks: list[Block] = [Facts(list(self._list_runs() if self.runs else self._list_reasons()))]
+        if self.verdict is not Verdict.VIOLATED:
+            blocks += [account, evidence]
+        elif self.runs:  # the account covers the other runs too
+            blocks += [evidence, account]
+        else:
+            blocks.append(evidence)
+        return Report(self.headline, self.verdict, [*blocks, *_list_states(self.states)])
+
+    def _list_reasons(self) -> Iterator[Fact]:
+        label = "note" if self.verdict is Verdict.HOLDS else "reason"
+        for index, reason in enumerate(self.reasons):
+            yield Fact(label if index == 0 else "", reason)
+        if self.record:
+            yield Fact("record", self.record)
+
+    def _list_runs(self) -> Iterator[Fact]:
+        """Yield the first runs of each verdict. The worst run comes first, with its reasons."""
+        worst = find_worst(self.runs)
+        for verdict, label in _RUN_LABELS.items():
+            role = VERDICT_ROLES[verdict]
+            runs = [run for run in self.runs if run.verdict is verdict]
+            for run in runs[:_PRINTED_RUNS]:
+                yield Fact(label, run.describe_run(), role)
+                if run is worst and verdict is not Verdict.HOLDS:
+                    yield from run._list_reasons()
+            if len(runs) > _PRINTED_RUNS:
+                yield Fact(label, f"{len(runs) - _PRINTED_RUNS:,} more; the JSON output lists them", role)
+        shown = (worst.describe_run(), *worst.reasons)
+        yield from (Fact.warning(reason) for reason in self.reasons if reason not in shown)
+
+    def _list_account(self) -> Iterator[Fact]:
+        yield from self.account.facts()
+        if not self.account.strict:  # a strict account has listed its warnings as doubts
+            yield from map(Fact.warning, self.account.warnings)
+        yield Fact("cost", format_duration(self.seconds), "note")
+
+    def _list_evidence(self) -> Iterator[Block]:
+        """Yield the text for what a page draws: the violated property, and the steps."""
+        if self.finding is not None:
+            yield Preformatted([line for line in format_finding(self.finding) if line.text])
+        if self.trace is None or not self.trace.steps:
+            return
+        trace = _add_places(self.trace, self.step_lines)
+        if not self.logs:
+            yield Preformatted(list(_format_story(trace)))
+        elif self.verdict is Verdict.VIOLATED:
+            yield Section("The last steps of the model:", [Preformatted(list(_format_last_steps(trace)))])
+
+    def _build_drawn_trace(self) -> Trace | None:
+        """Return the trace with the place of each step, and with the rejected step at its end."""
+        trace = None if self.trace is None else _add_places(self.trace, self.step_lines)
+        if self.rejected_step is None:
+            return trace
+        if trace is None:  # a story that fails at its first step
+            trace = Trace(start={}, free=(), steps=(), nodes=(self.rejected_step.actor or MODEL_LANE,))
+        return replace(trace, steps=(*trace.steps, replace(self.rejected_step, kind=REJECTED)))
+
+
+def find_worst(runs: Sequence[Validation]) -> Validation:
+    """Return the first run that does not fit, or else the first undecided one, or else the first."""
+    return min(runs, key=lambda run: list(_RUN_LABELS).index(run.verdict))
+
+
+def _add_places(trace: Trace, places: Sequence[str]) -> Trace:
+    steps = (replace(step, place=place) for step, place in zip(trace.steps, places, strict=True))
+    return replace(trace, steps=tuple(steps))
+
+
+def _format_story(trace: Trace) -> Iterator[Line]:
+    if trace.free or trace.in_flight:
+        yield Line("step", "  0  set-up")
+        yield from format_start(trace)
+    for number, step in enumerate(trace.steps, 1):
+        if step.place:
+            yield Line("step", f"{number:3}  {step.label}  [{step.place}]")
+        else:
+            yield Line("note", f"{number:3}  {step.label}")
+        yield from format_step(step)
+
+
+def _format_last_steps(trace: Trace) -> Iterator[Line]:
+    for step in trace.steps[-_PRINTED_STEPS:]:
+        yield Line("step", shorten(f"  {step.place}: {step.label}", _MAX_WIDTH))
+        effects = list(format_step(step))
+        yield from (Line(line.role, shorten(line.text, _MAX_WIDTH)) for line in effects[:_PRINTED_EFFECTS])
+        if len(effects) > _PRINTED_EFFECTS:
+            yield Line("note", f"       and {len(effects) - _PRINTED_EFFECTS} more")
+
+
+def _list_states(states: Sequence[Mapping[str, str]]) -> Iterator[Block]:
+    """Yield the variables on which all states agree, and then the others for each state."""
+
+    def build_section(title: str, state: Mapping[str, str], names: Iterable[str]) -> Section:
+        lines = [Line("change", f"    {name} = {state[name]}") for name in names]
+        return Section(title, [Preformatted(lines)])
+
+    if not states:
+        return
+    first = states[0]
+    if len(states) == 1:
+        yield build_section("The state there:", first, first.keys())
+        return
+    differing = [name for name, value in first.items() if any(state[name] != value for state in states)]
+    common = [name for name in first if name not in differing]
+    yield build_section(f"In all {len(states):,} possible states:", first, common)
+    for number, state in enumerate(states[:_PRINTED_STATES], 1):
+        yield build_section(f"In state {number}:", state, differing)
+    if len(states) > _PRINTED_STATES:
+        yield Paragraph(f"The JSON output has the other {len(states) - _PRINTED_STATES:,}.", "note")

@@ -25,6 +25,7 @@ from dscheck.checker.rules.instances import STEPS, Instance, fixed_steps
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.exploration import AUDIT_SAMPLE_SIZE
+from dscheck.checker.traces.trace import Step
 from dscheck.common.account import Account, Exercise, Guess
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.formatting import plural
@@ -32,6 +33,7 @@ from dscheck.common.limits import Budget, LimitReached, enforce_limits
 from dscheck.common.resources import default_memory, default_workers
 from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
+from dscheck.trace_validation.following.decoding import find_named_node
 from dscheck.trace_validation.following.follower import follow_logs
 from dscheck.trace_validation.inputs.saved_trace import list_trace_records
 from dscheck.trace_validation.readings import LogError, Reading
@@ -236,6 +238,9 @@ def _decide(
         verdict=Verdict.VIOLATED,
         headline=headline,
         line=furthest + 1,
+        rejected_step=Step(
+            str(step), actor=find_named_node(model, step.label), place=f"step {furthest + 1} of the story"
+        ),
         reasons=tuple(reasons),
         trace=trace,
         step_lines=step_lines,

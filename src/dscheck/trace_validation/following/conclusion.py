@@ -14,7 +14,12 @@ from dscheck.common.verdict import Verdict
 from dscheck.histories.errors import HistoryError
 from dscheck.trace_validation.following.accounting import build_account, measure_coverage
 from dscheck.trace_validation.following.attempt import Attempt, describe_interrupt
-from dscheck.trace_validation.following.decoding import build_trace, format_variables, get_label
+from dscheck.trace_validation.following.decoding import (
+    build_rejected_step,
+    build_trace,
+    format_variables,
+    get_label,
+)
 from dscheck.trace_validation.following.search import KEPT_MOVES, DeadEnd, Search, Snapshot
 from dscheck.trace_validation.result import Validation
 from dscheck.trace_validation.semantics.liberties import count_by_kind
@@ -123,6 +128,9 @@ class Conclusion:
         reasons += self._remarks.warnings
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
         result = replace(result, finding=finding)
+        if event and not finding:  # a step that violates a property was taken, and is in the trace
+            rejected = build_rejected_step(self._model, mismatch, str(event.where))
+            result = replace(result, rejected_step=rejected)
         return self._locate(result, event.where, event.record) if event else result
 
     def _describe_other_violation(self) -> list[str]:

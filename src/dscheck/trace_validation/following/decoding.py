@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +23,9 @@ from dscheck.checker.traces.itf_values import (
     name_arguments,
 )
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
+from dscheck.trace_validation.readings import Reading
 from dscheck.trace_validation.semantics.large_values import LongItems
+from dscheck.trace_validation.semantics.matching import abridge, describe
 from dscheck.trace_validation.semantics.network import Envelope, count_copies
 from dscheck.trace_validation.semantics.state import Cell, Cells, Move, decode
 from dscheck.trace_validation.semantics.steps import get_actor
@@ -30,6 +33,7 @@ from dscheck.trace_validation.semantics.steps import get_actor
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.trace_validation.following.search import Snapshot
+    from dscheck.trace_validation.semantics.mismatch import Mismatch
 
 
 class _Renderer:
@@ -167,6 +171,27 @@ def _build_step(move: Move, after: Cells, renderer: _Renderer) -> Step:
             tuple(map(encode_value, move.chosen)),
         ),
     )
+
+
+def build_rejected_step(model: Model, mismatch: Mismatch, place: str) -> Step:
+    """Return the step that a reading stands for. It has no effects, since the model could not take it."""
+    if step := mismatch.step:
+        actor = get_actor(step)
+        message = next((describe_message(arg) for arg in step.args if isinstance(arg, Message)), None)
+        return Step(step.label(), actor=actor.name if actor else "", message=message, place=place)
+    reading = mismatch.reading or Reading()
+    label, node = reading.action or "values in the log", reading.node
+    if isinstance(reading.receives, Mapping) and reading.receives:
+        label = f"{reading.action or 'receive'} {describe(reading.receives)}"
+        node = node or reading.receives.get("dst")
+    actor_name = find_named_node(model, str(node or reading.args or reading.action))
+    return Step(abridge(label), actor=actor_name, place=place)
+
+
+def find_named_node(model: Model, text: str) -> str:
+    """Return the first word of a text that is the name of a node; empty if there is none."""
+    names = {node.name for node in model.layout.nodes}
+    return next((word for word in re.findall(r"[\w-]+", text) if word in names), "")
 
 
 def _find_unsent(steps: list[Step]) -> Counter[TraceMessage]:

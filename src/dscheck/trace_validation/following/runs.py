@@ -20,7 +20,7 @@ from dscheck.trace_validation.following.follower import follow_logs
 from dscheck.trace_validation.inputs.logs import Excerpt, open_log
 from dscheck.trace_validation.inputs.time_stamps import get_path, iter_paths
 from dscheck.trace_validation.request import Request
-from dscheck.trace_validation.result import Validation
+from dscheck.trace_validation.result import Validation, find_worst
 from dscheck.trace_validation.semantics.liberties import LIBERTIES_PREFIX, Liberty, describe_liberties
 from dscheck.trace_validation.semantics.matching import abridge
 
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.common.limits import Budget
 
-_SEVERITY: Final = {Verdict.HOLDS: 0, Verdict.UNDECIDED: 1, Verdict.VIOLATED: 2}
 _MAX_REMARKS: Final = 6
 
 
@@ -98,7 +97,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
 
     Its place, reasons and trace are those of the first run that does not fit, or else is undecided.
     """
-    worst = max(runs, key=lambda run: _SEVERITY[run.verdict])
+    worst = find_worst(runs)
     fitting = sum(run.verdict is Verdict.HOLDS for run in runs)
     violated = sum(run.verdict is Verdict.VIOLATED for run in runs)
     coverage: dict[str, dict[str, bool]] = {}

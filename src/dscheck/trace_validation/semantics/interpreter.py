@@ -108,6 +108,9 @@ class Interpreter:
         """The tables that the log showed without an entry that had changed, and where it first did."""
         self.where = Location("", 0)
         """The event that is being applied."""
+        self._reading: Reading | None = None
+        self._step: Instance | None = None
+        """The reading and the step that are being tried, for a mismatch."""
 
     def list_names(self) -> set[str]:
         """Return the names of the model's variables, parameters of steps, and fields of messages."""
@@ -155,6 +158,7 @@ class Interpreter:
                 yield from self._take(state, step, _ANY_STEP, get_actor(step), where)
 
     def _apply_one(self, state: State, reading: Reading, where: Location) -> list[State]:
+        self._reading, self._step = reading, None
         node = None if reading.node is None else self.variables.get_node(reading.node)
         if reading.assign:
             state = self._assign(state, node, reading.assign, where)
@@ -175,6 +179,7 @@ class Interpreter:
         if len(steps := self._find_steps(state, reading, node)) > 1:
             state = replace(state, liberties=self._add_guesses(state.liberties, steps))
         for step in steps:
+            self._step = step
             owner, start = node or get_actor(step), state
             if node is None and reading.before:
                 start = state.copy()
@@ -486,7 +491,7 @@ class Interpreter:
 
     def _reject(self, state: State, mismatch: Mismatch) -> None:
         if self.mismatches is not None:
-            self.mismatches.append(replace(mismatch, state=state))
+            self.mismatches.append(replace(mismatch, state=state, reading=self._reading, step=self._step))
 
 
 def _extend_picks(picks: tuple[int, ...], options: Sequence[int]) -> Iterator[tuple[int, ...]]:

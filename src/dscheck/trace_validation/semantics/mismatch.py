@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.rules.instances import Instance
     from dscheck.checker.traces.finding import Finding
+    from dscheck.trace_validation.readings import Reading
     from dscheck.trace_validation.semantics.facts import Accessor
     from dscheck.trace_validation.semantics.state import State
 
@@ -56,6 +57,9 @@ class Mismatch:
     finding: Finding | None = None
     state: State | None = None
     """The state to show; for a violated property, the one after the step."""
+    reading: Reading | None = None
+    step: Instance | None = None
+    """The step that was tried for the reading; None if it failed before one was found."""
     matched: int = 0
     """The number of facts that did match."""
 

@@ -12,7 +12,8 @@ const show = index => {
   const values = new Map(), changed = new Set();
   for (const step of trace.steps.slice(0, current)) for (const [name, value] of step.changes) values.set(name, value);
   if (current) for (const [name] of trace.steps[current - 1].changes) changed.add(name);
-  document.getElementById('when').textContent = current ? `After step ${current}` : 'At the start';
+  const relation = document.querySelector('.stripe.now.rejected') ? 'Before' : 'After';  // it was not taken
+  document.getElementById('when').textContent = current ? `${relation} step ${current}` : 'At the start';
   const { label, effects } = current ? trace.steps[current - 1] : { label: '', effects: [] };
   document.getElementById('label').textContent = label;
   document.getElementById('effects').textContent = effects.join('\n');

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 MAX_STEPS: Final = 400
 """Of a longer trace, only the last steps are drawn."""
+REJECTED: Final = "rejected"
+"""The kind of a last step that a log or story has, but that the model cannot take."""
 MODEL_LANE: Final = "model"
 """The lane of steps that belong to no node."""
 
@@ -92,9 +94,9 @@ class _Layout:
     def find_row(self, number: int | None) -> _Row | None:
         """Return the row of a step; None if it is not drawn."""
         first = self.rows[0].number if self.rows else 1
-        return (
-            next(iter(self.rows[number - first :]), None) if number is not None and number >= first else None
-        )
+        if number is None or not first <= number < first + len(self.rows):
+            return None
+        return self.rows[number - first]
 
 
 def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -> str:
@@ -110,7 +112,6 @@ def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -
     style = asset(__package__, "sequence.css")
     layout = _compute_layout(trace, finding)
     visible = [arrow for arrow in find_arrows(trace) if layout.find_row(arrow.arrived or arrow.sent)]
-    verdict = _format_verdict(layout, finding) if finding is not None else []
     parts = [
         element("style", f"{colours()}\n{style}" if alone else style),
         *(_render_stripe(layout, row) for row in layout.rows),
@@ -119,9 +120,12 @@ def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -
         *(_render_lane(layout, name) for name in layout.lanes),
         *(_render_arrow(layout, arrow, index) for index, arrow in enumerate(visible)),
         *(part for row in layout.rows for part in _render_step(layout, row)),
-        *(_render_verdict(layout, finding, verdict) if finding is not None else ()),
     ]
-    height = layout.bottom + (19 + _LINE_HEIGHT * len(verdict) if verdict else 12)
+    height = layout.bottom + 12
+    if finding is not None:
+        verdict = _format_verdict(layout, finding)
+        parts += _render_verdict(layout, finding, verdict)
+        height += 7 + _LINE_HEIGHT * len(verdict)
     return element(
         "svg",
         *parts,
@@ -176,7 +180,10 @@ def _wrap_notes(lines: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
 def _build_row(number: int, step: Step) -> _Row:
     is_network_fault = step.kind == "fault" and step.name in _NETWORK_FAULTS
     lines = [("bad", step.label)] if is_network_fault else []
-    lines += [("note", step.place)] if step.place else []
+    if step.kind == REJECTED:
+        lines.append(("bad", f"✕ {step.place} does not fit the model"))
+    elif step.place:
+        lines.append(("note", step.place))
     lines += [(line.role, line.text.strip()) for line in format_step(step)]
     lane = None if is_network_fault else step.actor or MODEL_LANE
     return _Row(number, step, lane, [] if is_network_fault else list(_format_box(step)), _wrap_notes(lines))
@@ -210,7 +217,8 @@ def _select_lanes(trace: Trace, rows: Iterable[_Row], finding: Finding | None) -
 def _render_stripe(layout: _Layout, row: _Row) -> str:
     stripe = element("rect", x=0.0, y=row.top, width=layout.width, height=row.height, rx=4)
     number = text(str(row.number), x=_GUTTER_WIDTH - 12, y=row.middle + 4, class_="number")
-    return element("g", stripe, number, class_="stripe", data_step=row.number)
+    classes = "stripe rejected" if row.step.kind == REJECTED else "stripe"
+    return element("g", stripe, number, class_=classes, data_step=row.number)
 
 
 def _render_lane(layout: _Layout, name: str) -> str:
@@ -262,7 +270,7 @@ def _render_band(layout: _Layout, start: _Row, bottom: float) -> str:
     return element(
         "rect",
         title(f"{side} cannot reach the others"),
-        **{"class": "partitioned"},
+        class_="partitioned",
         x=_GUTTER_WIDTH,
         y=start.middle,
         width=layout.notes_x - _GUTTER_WIDTH - 14,
@@ -350,7 +358,8 @@ def _render_link(layout: _Layout, row: _Row, name: str) -> Iterator[str]:
 def _format_verdict(layout: _Layout, finding: Finding) -> list[str]:
     """Return the violated property and its arguments, wrapped to the diagram's width."""
     sentence = f"{finding.name} {_VERBS.get(finding.kind, 'fails')}"
-    sentence += f" for {finding.arguments_text}" if finding.arguments else ""
+    if finding.arguments:
+        sentence += f" for {finding.arguments_text}"
     return wrap_words(sentence, int(layout.width / CHARACTER_WIDTH) - 2, _CONTINUATION_INDENT)
 
 
