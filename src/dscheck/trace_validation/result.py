@@ -161,9 +161,13 @@ class Validation(Outcome):
         return Report(self.headline, self.verdict, [*blocks, *_list_states(self.states)])
 
     def _list_reasons(self) -> Iterator[Fact]:
-        label = "note" if self.verdict is Verdict.HOLDS else "reason"
-        for index, reason in enumerate(self.reasons):
-            yield Fact(label if index == 0 else "", reason)
+        if self.reasons:
+            first, *details = self.reasons
+            if self.verdict is Verdict.HOLDS:
+                yield Fact("note", first)
+            else:
+                yield Fact("reason", first, VERDICT_ROLES[self.verdict])
+            yield from (Fact("", detail) for detail in details)
         if self.record:
             yield Fact("record", self.record)
 
@@ -198,7 +202,10 @@ class Validation(Outcome):
         if not self.logs:
             yield Preformatted(list(_format_story(trace)))
         elif self.verdict is Verdict.VIOLATED:
-            yield Section("The last steps of the model:", [Preformatted(list(_format_last_steps(trace)))])
+            scope = f" in {shorten(str(find_worst(self.runs).run), _MAX_WIDTH)}" if self.runs else ""
+            yield Section(
+                f"The last steps of the model{scope}:", [Preformatted(list(_format_last_steps(trace)))]
+            )
 
     def _build_drawn_trace(self) -> Trace | None:
         """Return the trace with the place of each step, and with the rejected step at its end."""
