@@ -12,8 +12,10 @@ import dscheck
 from compatibility import other_surface
 from compatibility.python_surface import incompatibility, problem
 from compatibility.snapshot import ungrouped
+from dscheck._compat.catalogue import translate_name
 from dscheck.checker import aliases
 from dscheck.cli.commands.explore import explore
+from dscheck.cli.loading import load, mutant_of
 from dscheck.models.consensus.raft import Raft
 
 RELEASES = sorted(Path(__file__).with_name("releases").iterdir())
@@ -46,8 +48,21 @@ def broken(release: Path) -> dict[str, str]:
     return {entry: why for entry in entries if (why := problem(entry))}
 
 
+def resolve_former_name(entry: str) -> str:
+    """Return an entry of the catalogue's list with the name that the command line resolves it to."""
+    match entry.split():
+        case [reference, "mutants:", name]:
+            return f"{reference} mutants: {mutant_of(load(reference), name).__name__}"
+        case [reference, "actions:" | "properties:" as kind, name]:
+            return f"{reference} {kind} {translate_name(load(reference), name)}"
+    return entry
+
+
 def missing(release: Path, name: str) -> set[str]:
-    return ungrouped(listed(release, name)) - set(getattr(other_surface, name)())
+    entries = ungrouped(listed(release, name))
+    if name == "catalogue":
+        entries = set(map(resolve_former_name, entries))
+    return entries - set(getattr(other_surface, name)())
 
 
 @pytest.mark.sampled(3)

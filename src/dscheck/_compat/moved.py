@@ -1,13 +1,14 @@
-"""Import hook that forwards the former paths of public modules to their current ones.
+"""Import hooks that keep the former paths of public modules, and the former names in catalogue models.
 
-Both paths give the same module object, and nothing is imported before it is used.
+A former and a current path give the same module object, and nothing is imported before it is used.
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import Final
 
@@ -93,6 +94,30 @@ class ForwardingImporter:
         sys.modules[module.__name__] = import_module(current_path(module.__name__))
 
 
+class ModelFinder:
+    """A finder for `sys.meta_path` that gives the catalogue's modules a `ModelLoader`."""
+
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None = None, target: object = None
+    ) -> ModuleSpec | None:
+        if not fullname.startswith("dscheck.models.") or "._" in fullname:
+            return None
+        spec = PathFinder.find_spec(fullname, path)
+        if spec and isinstance(spec.loader, SourceFileLoader):
+            spec.loader = ModelLoader(fullname, spec.loader.path)
+        return spec
+
+
+class ModelLoader(SourceFileLoader):
+    """Runs the module of a model, and then adds its former names."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        from dscheck._compat.catalogue import add_aliases
+
+        super().exec_module(module)
+        add_aliases(module)
+
+
 def install() -> None:
-    """Put the hook first: the standard finder would load a second copy of a moved package's modules."""
-    sys.meta_path.insert(0, ForwardingImporter())
+    """Put the hooks first: the standard finder would load a second copy of a moved package's modules."""
+    sys.meta_path[:0] = [ForwardingImporter(), ModelFinder()]

@@ -12,6 +12,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Final
 
+from dscheck._compat.catalogue import list_class_names, map_class_names
 from dscheck.checker.notation.model import Model
 from dscheck.common.errors import DscheckError
 from dscheck.common.importing import import_file
@@ -64,6 +65,16 @@ def index_classes() -> dict[str, str]:
     return {name: model_name for model_name in names() for name in _find_models(module(model_name))}
 
 
+@cache
+def _index_released_classes() -> dict[str, str]:
+    """The same by former names. These come first, since a new name may be one that another model had."""
+    return {
+        list_class_names(cls)[-1]: model_name
+        for model_name in names()
+        for cls in _find_models(module(model_name)).values()
+    }
+
+
 def find(text: str) -> tuple[str, str] | None:
     """Resolve a reference to a catalogue model name and a class name (empty if it names no class).
 
@@ -75,7 +86,7 @@ def find(text: str) -> tuple[str, str] | None:
         return model_name, name
     if name or not prefix[:1].isupper():
         return None
-    model_name = index_classes().get(prefix)
+    model_name = _index_released_classes().get(prefix) or index_classes().get(prefix)
     return (model_name, prefix) if model_name else None
 
 
@@ -119,7 +130,7 @@ def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
     """Return the module's model class `name`, or its main model if `name` is empty."""
     models = _find_models(module)
     if name:
-        resolved = resolve_name(name, models)
+        resolved = resolve_name(name, models, map_class_names(list(models.values())))
         if resolved is None:
             raise DscheckError(f"{location} has no model {name}. {suggest(name, models)}")
         return models[resolved]

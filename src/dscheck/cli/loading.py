@@ -9,6 +9,7 @@ from pathlib import Path
 
 import click
 
+from dscheck._compat.catalogue import map_class_names, map_method_names
 from dscheck.checker.catalogue import UnknownModel, find, model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
@@ -60,12 +61,13 @@ def resolve_properties(model: type[Model], names: Iterable[str]) -> tuple[str, .
 
 def list_properties(model: type[Model]) -> list[str]:
     """Return the names of the properties that `--property` can select."""
-    return [method.name for method in declared_in(model) if method.kind in SELECTABLE]
+    return [str(method.name) for method in declared_in(model) if method.kind in SELECTABLE]
 
 
 def _resolve(model: type[Model], kind: str, typed: str, names: Collection[str]) -> str:
     """Return the exact name of a mutant or property. Raises BadParameter with suggestions."""
-    name = resolve_name(typed, names)
+    former_names = map_class_names(model.mutants) if kind == "mutant" else map_method_names(model)
+    name = resolve_name(typed, names, former_names)
     if name is None:
         message = f"{model.__name__} has no {kind} {typed!r}. {suggest(typed, names)}"
         raise click.BadParameter(message, param_hint=f"--{kind}")

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+from dscheck._compat.catalogue import read_table
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.common.files import atomic_write
 from dscheck.common.stored import RESULT
@@ -70,5 +71,9 @@ def _may_be_advisory(stored: dict[str, Any]) -> bool:
     model, finding = stored.get("model", {}), stored.get("finding")
     if not finding or "revision" in model or model.get("module", "").startswith("dscheck."):
         return False
-    added = (name for changes in CHANGES.values() for change in changes for name in change.new_properties)
-    return finding["name"] in added
+    name = finding["name"]
+    return any(
+        read_table().get(revised, {}).get(name, name) in change.new_properties
+        for revised, changes in CHANGES.items()
+        for change in changes
+    )

@@ -11,6 +11,7 @@ from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
+from dscheck._compat.catalogue import translate_name
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.request import resolve_model
@@ -252,7 +253,8 @@ def _select_properties(model: Model, names: Collection[str] | None) -> list[str]
     if names is None:
         return [name for name, kind in kinds.items() if kind in CHECKED_KINDS]
     available = [name for name, kind in kinds.items() if kind in SELECTABLE_KINDS]
-    for name in (names := [names] if isinstance(names, str) else list(names)):
+    names = _translate(model, names)
+    for name in names:
         if name not in available:
             raise DscheckError(
                 f"{quote(name)} is no property that can be checked along a log. {suggest(name, available)}"
@@ -260,11 +262,17 @@ def _select_properties(model: Model, names: Collection[str] | None) -> list[str]
     return list(dict.fromkeys(names))
 
 
+def _translate(model: Model, names: Collection[str]) -> list[str]:
+    """Return one name or several as a list, with former names replaced."""
+    listed = [names] if isinstance(names, str) else names
+    return [translate_name(type(model), name) for name in listed]
+
+
 def _expand_hidden(model: Model, names: Collection[str] | None) -> list[str] | None:
     if names is None:
         return None
     available, expanded = list_step_names(model), []
-    for name in [names] if isinstance(names, str) else names:
+    for name in _translate(model, names):
         if name in available:
             expanded.append(name)
         elif name == "receive":

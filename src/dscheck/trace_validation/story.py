@@ -177,7 +177,8 @@ def find_story(
     progress: Progress | None,
 ) -> Validation:
     """Search for a shortest run with the steps of a story. Raises DscheckError for invalid input."""
-    story = parse_story(text)
+    translate = model._behaviour.make_translator().translate_label
+    story = [step._replace(label=translate(step.label)) for step in parse_story(text)]
     for number, step in enumerate(story, 1):
         if problem := _find_mistake(model, step.label, step.chosen):
             raise DscheckError(f"step {number} of the story: {problem}")

@@ -10,6 +10,7 @@ from itertools import product
 from types import UnionType
 from typing import TYPE_CHECKING, Any, NamedTuple, Union, get_args, get_origin
 
+from dscheck._compat.catalogue import Translator
 from dscheck.checker.notation.annotations import resolve
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
@@ -87,6 +88,10 @@ class Behaviour:
         for cls in classes:
             classes += [subclass for subclass in cls.__subclasses__() if subclass not in classes]
         return classes
+
+    def make_translator(self) -> Translator:
+        """Return the translator for the former names of the model's methods and messages."""
+        return Translator(self._model, self.list_received())
 
     def list_receivers(self, name: str) -> list[Node]:
         """Return the nodes at which a handler may receive."""

@@ -3,25 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from inspect import isfunction
-from types import CodeType
+from functools import partialmethod
+from inspect import isfunction, signature
+from types import CodeType, FunctionType
 from typing import Any
 
+from dscheck._compat.aliases import uses_attribute
+from dscheck._compat.catalogue import defines, get_restored, is_in_catalogue, list_renamed_methods
 from dscheck.checker.notation.marks import declared_in, mark_of
 from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.notation.revisions import (
-    is_in_catalogue,
     is_user_class,
     list_applied_changes,
     may_fall_back,
 )
 
 
+def _as_named_in(model: type, names: Iterable[str]) -> set[str]:
+    """Return the names that a subclass has for these methods of the catalogue."""
+    return {get_restored(model).get(name, name) for name in names}
+
+
 def list_new_properties(model: type) -> list[str]:
     """Return the properties that a revision after the first added, unless a subclass has its own."""
-    added = {name for one in list_applied_changes(model) for name in one.change.new_properties}
+    changes = [one.change for one in list_applied_changes(model)]
+    added = _as_named_in(model, (name for change in changes for name in change.new_properties))
     return [one.name for one in declared_in(model) if one.name in added and is_in_catalogue(one.owner)]
 
 
@@ -34,7 +42,7 @@ def list_advisory_properties(model: type) -> list[str]:
     if is_in_catalogue(model) or not (inherited := list_new_properties(model)):
         return []
     changes = [one.change for one in list_applied_changes(model)]
-    added = {name for change in changes for name in change.new_properties}
+    added = _as_named_in(model, (name for change in changes for name in change.new_properties))
     kinds = {
         name: mark.kind
         for owner, name, value in list_members(model)
@@ -43,7 +51,7 @@ def list_advisory_properties(model: type) -> list[str]:
     removed = kinds.keys() - {one.name for one in declared_in(model)}
     has_removed = any(kinds[name] in (*SAFETY, *LIVENESS, "ends") for name in removed)
     is_weaker = has_removed or vars(model).get("breaks") in (*kinds, "deadlock")
-    advisory = {name for change in changes for name in change.advisory.split()}
+    advisory = _as_named_in(model, (name for change in changes for name in change.advisory.split()))
     breaks = getattr(model, "breaks", None)
     return [name for name in inherited if name != breaks and (is_weaker or name in advisory)]
 
@@ -60,12 +68,17 @@ def find_conflict(model: type, nodes: Iterable[type]) -> str:
     used = {name for _, _, value in members for name in _iter_names(value)}
     defined = {name for _, name, _ in members}
     new_names = {name for _, _, name in added}
+    new_names |= {
+        old for cls in classes for old, new in list_renamed_methods(cls).items() if new in new_names
+    }
     if new_names & (used - defined):  # it uses new members, so it was written for this revision
         return ""
     for cls, base, new_name in added:
         for owner, name, value in own[cls]:
             is_hidden = cls.__mro__.index(owner) > cls.__mro__.index(base)
-            if name == new_name and (is_hidden or _conflicts(value, vars(base)[name], is_used=name in used)):
+            if name != get_restored(cls).get(new_name, new_name):
+                continue
+            if is_hidden or _conflicts(value, vars(base)[new_name], is_used=name in used):
                 return f"both define `{name}`, so rename {owner.__name__}.{name}"
     mixins = (mixin for _, base in bases for one in changes for mixin in one.list_mixins(base))
     has_other_network = any("network" in vars(mixin) for mixin in mixins)
@@ -87,6 +100,45 @@ def _conflicts(own: Any, added: Any, *, is_used: bool) -> bool:
         return True
     # A helper is called by the subclass itself, and an override by the catalogue or the checker.
     return code.co_argcount != added_code.co_argcount or (is_used and "super" not in code.co_names)
+
+
+def is_unrelated(cls: type, name: str) -> bool:
+    """Return whether a subclass uses a renamed method's new name for something that is no override."""
+    members = [item for base in filter(is_user_class, cls.__mro__) for item in vars(base).items()]
+    if not members:
+        return False
+    used = {used_name for _, member in members for used_name in _iter_names(member)}
+    if name in used and uses_attribute(cls, name, "STORE_ATTR"):
+        return True
+    owners = [base for base in cls.__mro__ if defines(base, name)]
+    own = next((vars(base)[name] for base in owners if is_user_class(base)), None)
+    original = next(vars(base)[name] for base in reversed(owners) if is_in_catalogue(base))
+    if own is None or "super" in _iter_names(own):  # it removes or extends the method
+        return False
+    if isinstance(original, property):
+        return isfunction(own)
+    if not isfunction(own):
+        return not (callable(own) or isinstance(own, classmethod | partialmethod))
+    own_mark, original_mark = mark_of(own), mark_of(original)
+    if own_mark and (original_mark is None or own_mark.kind != original_mark.kind):
+        return True
+    if not own_mark and name not in used:  # only the catalogue or the checker can call it
+        return False
+    if not own_mark and isfunction(original) and not _takes_same_arguments(own, original):
+        return True
+    # It could be an override, unless the subclass was written before the rename.
+    return any(
+        former in used or any(defines(base, former) for base in cls.__mro__)
+        for former in list_renamed_methods(cls)
+    )
+
+
+def _takes_same_arguments(own: FunctionType, original: FunctionType) -> bool:
+    try:
+        signature(own).bind(*range(original.__code__.co_argcount))
+    except TypeError:
+        return False
+    return True
 
 
 def _find_code(member: object) -> CodeType | None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final, NoReturn
 
+from dscheck._compat.catalogue import iter_own_members
+
 
 class _Absent:
     """A descriptor that hides an inherited member."""
@@ -20,7 +22,7 @@ def list_members(cls: type) -> list[tuple[type, str, Any]]:
     """Return (defining class, name, value) for each definition, inherited ones first, overridden too."""
     members: list[tuple[type, str, Any]] = []
     for base in reversed(cls.__mro__):
-        for name, value in vars(base).items():
+        for name, value in iter_own_members(base, cls):
             if value is ABSENT:
                 members = [member for member in members if member[1] != name]
             else:

@@ -7,11 +7,12 @@ from contextlib import suppress
 from itertools import combinations
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, TypeVar, cast
 
+from dscheck._compat.catalogue import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.in_flight import InFlight
-from dscheck.checker.notation.inheritance import find_conflict
+from dscheck.checker.notation.inheritance import find_conflict, is_unrelated
 from dscheck.checker.notation.lost_marks import find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
@@ -80,6 +81,7 @@ class Model(VariableOwner):
         capture_local_names(cls)
         check_names(cls, Model)
         freeze_class_constants(cls)
+        restore_names(cls, is_unrelated)
         cls.mutants = []
         cls.pinned = vars(cls).get("pinned", ())
         if "__init__" in vars(cls):
@@ -99,6 +101,7 @@ class Model(VariableOwner):
 
     def __init__(self, **params: Any) -> None:
         cls = type(self)
+        restore_names(cls, is_unrelated)  # again, because a method may have been patched since
         if lost := [one.message for one in find_lost_marks(cls, Model) if one.is_certain]:
             raise ModelError(lost[0])
         try:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from inspect import isfunction
 from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeVar, cast, overload
 
+from dscheck._compat.catalogue import list_renamed_methods, translate_name, with_former_name
 from dscheck.checker.notation.closures import needs_arguments
 from dscheck.checker.notation.conditions import describe_value, to_bool
 from dscheck.checker.notation.formulas import Formula, FormulaScope, Operand, combine
@@ -285,13 +286,15 @@ def mutant(
             name = getattr(cls, "__name__", "Wrong")
             raise ModelError(f"@mutant(of={of.__name__}) on {name}: write `class {name}({of.__name__})`")
         properties = [declared.name for declared in declared_in(cls) if declared.kind in PROPERTIES]
-        if breaks not in (*properties, "deadlock"):
+        broken = translate_name(cls, breaks)
+        if broken not in (*properties, "deadlock"):
             raise ModelError(
                 f"{cls.__name__} cannot break {breaks!r}, which is not a property of {of.__name__}; "
                 f"write one of {', '.join([*properties, 'deadlock'])}"
             )
         of.mutants.append(cls)
-        cls.breaks, cls.caught = breaks, PinnedCounterexample(params or {}, steps, needs_params)
+        cls.breaks = with_former_name(broken, list_renamed_methods(cls))
+        cls.caught = PinnedCounterexample(params or {}, steps, needs_params)
         return cls
 
     return register

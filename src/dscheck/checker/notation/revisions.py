@@ -12,12 +12,12 @@ from importlib import import_module
 from inspect import getattr_static
 from typing import Any, Final, NamedTuple, TypeVar, cast
 
+from dscheck._compat.catalogue import is_in_catalogue
 from dscheck.checker.notation.annotations import copy_local_names
 from dscheck.checker.notation.members import ABSENT
 from dscheck.common.errors import ModelError
 
 _Class = TypeVar("_Class", bound=type)
-_CATALOGUE: Final = "dscheck.models."
 _TABLE: Final = "dscheck.models._revisions"
 _REVISION: Final = "__dscheck_revision__"
 _FALLBACK: Final = "__dscheck_fallback__"
@@ -72,10 +72,6 @@ class ModelChange(NamedTuple):
         undone = (member for mixin in self.list_mixins(cls) for member in vars(mixin).items())
         others = [name for name, value in undone if value is ABSENT]
         return [name for name in (*methods, *others) if name in vars(cls)]
-
-
-def is_in_catalogue(cls: type) -> bool:
-    return cls.__module__.startswith(_CATALOGUE)
 
 
 def is_user_class(cls: type) -> bool:

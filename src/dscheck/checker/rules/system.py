@@ -12,6 +12,7 @@ from operator import itemgetter
 from time import monotonic
 from typing import TYPE_CHECKING
 
+from dscheck._compat.catalogue import translate_name
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
@@ -191,6 +192,7 @@ def _select_properties(model: Model, properties: Collection[str] | None) -> set[
     if properties is None:
         return always_selected.union(available)
     available += [declared.name for kind in LEMMAS for declared in model.declared(kind)]
+    properties = [translate_name(type(model), name) for name in properties]
     for name in properties:
         if name not in available:
             raise ModelError(f"{model} has no property {name!r}; it has {', '.join(available) or 'none'}")

@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final
 
+from dscheck._compat.catalogue import list_class_names, translate_name
 from dscheck._engine import ModelChanged
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.revisions import find_revision
@@ -85,6 +86,7 @@ class Checkpoint:
             "revision": find_revision(type(model)),
             "encoding": _ENCODING,
         }
+        self._translate_former_names(type(model))
         self.model = self._restore_revision(model)
         """The model, in the revision with which the search began."""
         self.has_former_revision = self.model is not model
@@ -93,6 +95,14 @@ class Checkpoint:
                 raise self._report_other_search(f"{name} {before} instead of {value}")
         if stored is None:
             self._save()
+
+    def _translate_former_names(self, model: type[Model]) -> None:
+        search = self._manifest["search"]
+        if search.get("model") in list_class_names(model):
+            search["model"] = model.__name__
+        for names in (search.get("properties"), self._manifest.get("failed_properties")):
+            if isinstance(names, list):
+                names[:] = [translate_name(model, str(name)) for name in names]
 
     def _restore_revision(self, model: Model) -> Model:
         # Release 0.2.0 counted the corrections of each model, and 0.1.0 had none.

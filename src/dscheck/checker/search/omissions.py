@@ -6,8 +6,8 @@ from collections.abc import Collection
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from dscheck._compat.catalogue import is_in_catalogue
 from dscheck.checker.notation.inheritance import list_advisory_properties, list_new_properties
-from dscheck.checker.notation.revisions import is_in_catalogue
 from dscheck.checker.rules.system import list_default_properties
 from dscheck.checker.search.reduction.symmetry import list_unsupported
 from dscheck.common.account import Omission

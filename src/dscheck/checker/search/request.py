@@ -9,6 +9,7 @@ from inspect import signature
 from os import PathLike
 from typing import Annotated, Any, Final, Literal, TypeVar, cast
 
+from dscheck._compat.catalogue import translate_names
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
@@ -194,7 +195,7 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         arguments,
         deadlock=deadlock,
         memory=default_memory() if arguments["memory"] is None else arguments["memory"],
-        properties=None if arguments["properties"] is None else tuple(arguments["properties"]),
+        properties=translate_names(model, arguments["properties"]),
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -137,8 +137,9 @@ def replay(saved: Mapping[str, Any], model: Model) -> Replay:
 
 def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Replay:
     """As `replay`; errors name `source` as the origin of the data."""
-    trace, finding = read_saved_trace(saved, source)
-    selected = saved.get("request", {}).get("properties")
+    translate = model._behaviour.make_translator().translate_json
+    trace, finding = read_saved_trace(saved, source, translate)
+    selected = translate(saved.get("request", {}).get("properties"), "properties")
     if revision := find_needed_revision(type(model), read_saved_revision(saved)):
         model = with_revision(model, revision)
     return _Replayer(model, trace, finding, None if selected is None else set(selected)).run()
@@ -150,13 +151,16 @@ def read_saved_revision(saved: Mapping[str, Any]) -> int | None:
     return revision or _RELEASED_REVISIONS.get(str(saved.get("dscheck")))
 
 
-def read_saved_trace(saved: Mapping[str, Any], source: object) -> tuple[Trace, Finding]:
+def read_saved_trace(
+    saved: Mapping[str, Any], source: object, translate: Callable[[Any], Any] = lambda data: data
+) -> tuple[Trace, Finding]:
     """Return the counterexample of a saved result. Raises DscheckError if it is damaged or has none."""
     RESULT.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
     if not saved.get("finding") or saved.get("trace") is None:
         raise DscheckError(f"there is nothing to replay: {source} has no counterexample")
     try:
-        trace, finding = Trace.from_json(saved["trace"]), Finding.from_json(saved["finding"])
+        trace = Trace.from_json(translate(saved["trace"]))
+        finding = Finding.from_json(translate(saved["finding"]))
         _check_consistent(trace)
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise StoredFileError(f"{source} is damaged: {SAVE_AGAIN_HINT} ({error!r})") from error
@@ -196,8 +200,10 @@ def retrace(
     Returns:
         The replay. Its `finding` is None if the violation does not recur.
     """
+    translate = model._behaviour.make_translator().translate_label
+    breaks = translate(breaks)
     taken = [step if isinstance(step, tuple) else (step,) for step in steps]
-    trace_steps = tuple(Step(str(label), picks=tuple(map(int, picks))) for label, *picks in taken)
+    trace_steps = tuple(Step(translate(str(label)), picks=tuple(map(int, picks))) for label, *picks in taken)
     kinds = {
         declared.name: kind for kind in (*SAFETY, *LIVENESS, *LEMMAS) for declared in model.declared(kind)
     }

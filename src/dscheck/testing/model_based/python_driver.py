@@ -10,6 +10,7 @@ from inspect import Parameter, getattr_static, isawaitable, iscoroutinefunction,
 from traceback import format_exception_only
 from typing import Any, Final
 
+from dscheck._compat.catalogue import map_method_names
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
@@ -39,10 +40,19 @@ class PythonDriver(Driver):
         self._adapter: Any = None
         self.walker = ModelWalker(model, ())
         with self.open_run(self.walker.initial[0]):
+            self._former_names = {
+                current: former
+                for former, current in map_method_names(type(model)).items()
+                if callable(getattr(self._adapter, former, None))
+            }
+            """The renamed steps of a catalogue model that the adapter has under their former names."""
             self._validate(model)
             self.guards = [guard for guard, method in _ALLOWS.items() if guard and self._has_hook(method)]
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
+
+    def _name_in_adapter(self, step: str) -> str:
+        return self._former_names.get(step, step)
 
     def _has_hook(self, name: str) -> bool:
         """The later hooks must be defined, so that an older adapter's `__getattr__` does not supply them."""
@@ -54,7 +64,7 @@ class PythonDriver(Driver):
 
     def _validate(self, model: Model) -> None:
         for declared in (*model.declared("action"), *model.declared("receive")):
-            if not callable(getattr(self._adapter, declared.name, None)):
+            if not callable(getattr(self._adapter, self._name_in_adapter(declared.name), None)):
                 _, *parameters = signature(declared.function).parameters
                 raise DscheckError(
                     f"{self.name} has no method for {declared}: write "
@@ -82,7 +92,7 @@ class PythonDriver(Driver):
 
     def step(self, call: Call) -> None:
         try:
-            getattr(self._adapter, call.name)(*call.plain_args)
+            getattr(self._adapter, self._name_in_adapter(call.name))(*call.plain_args)
         except (Exception, SystemExit) as raised:
             error = "".join(format_exception_only(raised)).strip()
             raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}") from raised
@@ -97,7 +107,10 @@ class PythonDriver(Driver):
 
     def allows(self, call: Call) -> bool | None:
         method = getattr(self._adapter, _ALLOWS[call.guard])
-        answer = method(call.name, *call.plain_args[: None if call.guard == "choice" else len(call.args)])
+        answer = method(
+            self._name_in_adapter(call.name),
+            *call.plain_args[: None if call.guard == "choice" else len(call.args)],
+        )
         return None if answer is None else bool(answer)
 
     def matches(self, expected: Any, actual: Any) -> bool:

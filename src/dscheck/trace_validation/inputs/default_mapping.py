@@ -145,7 +145,7 @@ class DefaultMapping:
         for path in self._used_fields:
             _remove_path(self.ignored, path)
         for field, value in self.ignored.items():
-            if not has_step and isinstance(value, str) and get_step_name(value) in self._steps.names:
+            if not has_step and isinstance(value, str) and self._names_a_step(value):
                 problem = f'the record names the step {abridge(value)} in "{abridge(field)}"'
                 raise LogError(f'{problem}, not in "action". {_ADVICE}')
             if field not in self.unused:
@@ -154,6 +154,9 @@ class DefaultMapping:
                 self.unused[field] = "it has variables of the model"
             elif is_open and isinstance(value, str) and value in self._nodes:
                 self.unused[field] = f"it names a node, but the step's parameters are {', '.join(parameters)}"
+
+    def _names_a_step(self, text: str) -> bool:
+        return self._steps.translator.translate_label(get_step_name(text)) in self._steps.names
 
     def _suspect_misspelling(self, field: str, value: Any, parameters: Sequence[str]) -> str:
         parts = [part for part, (_, types) in _PARTS.items() if isinstance(value, types) or part == field]
@@ -164,8 +167,10 @@ class DefaultMapping:
     def _pop_action(self, rest: dict[str, Any]) -> str | None:
         keys = [key for key in _ACTION_KEYS if isinstance(rest.get(key), str)]
         for key in keys:
-            if get_step_name(rest[key]) in self._steps.names:
-                return str(rest.pop(key))
+            action = self._steps.translator.translate_label(str(rest[key]))
+            if get_step_name(action) in self._steps.names:
+                del rest[key]
+                return action
         for key in keys:
             if key not in self._variables:
                 raise LogError(f"{describe_unknown_step(self._model, rest[key])} {_ADVICE}")
@@ -176,7 +181,7 @@ class DefaultMapping:
     def _find_action_in_prefix(self, record: Mapping[str, Any]) -> str | None:
         """Return the word before a JSON object if it is a step, as in `INFO enter {"client": "c1"}`."""
         words = record.extras.get("prefix", "").split() if type(record) is LineRecord else ()
-        name = words[-1].rstrip(":") if words else None
+        name = self._steps.translator.translate_label(words[-1].rstrip(":")) if words else None
         return name if name in self._steps.names else None
 
     def _pop_parts(self, rest: dict[str, Any]) -> Iterator[tuple[str, Any]]:

@@ -224,7 +224,7 @@ class EventReader:
         if type(record) is TraceRecord:
             if revision := find_needed_revision(type(self._model), record.revision):
                 raise Restart({}, where, revision)
-            result = read_trace_record(self._model, self._interpreter.variables, record)
+            result = read_trace_record(self._model, self._interpreter, record)
         elif type(record) is ItfState and (record.is_own or self._request.mapping is None):
             result = self._map_itf(record)
         else:
@@ -260,6 +260,7 @@ class EventReader:
         if reading.action is not None:
             if not isinstance(reading.action, str):
                 reading.action = getattr(reading.action, "__name__", str(reading.action))
+            reading.action = self._interpreter.steps.translator.translate_label(reading.action)
             self.steps_named[get_step_name(reading.action)] += 1
         elif reading.receives is not None:
             self.steps_named["receive"] += 1

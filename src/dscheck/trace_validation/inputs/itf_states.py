@@ -228,7 +228,8 @@ class ItfMapping:
 
     def _describe_step(self, state: ItfState) -> dict[str, Any]:
         """Return the step as the fields of a record for the default mapping."""
-        name = _find_name(state[ACTION].rpartition("::")[2], self._steps.names) or state[ACTION]
+        written = self._steps.translator.translate_label(state[ACTION].rpartition("::")[2])
+        name = _find_name(written, self._steps.names) or state[ACTION]
         if state.is_own and name == "assign" and name not in self._steps.names:
             raise LogError("this state has values that a mapping took from a log; follow that log instead")
         picks, parameters = dict(state.get(_PICKS, {})), self._steps.list_parameters(name)

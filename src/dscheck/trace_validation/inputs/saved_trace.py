@@ -10,7 +10,7 @@ from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.replay import read_saved_revision, read_saved_trace
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.trace_validation.readings import LogError, Start
-from dscheck.trace_validation.semantics.interpreter import SavedStep
+from dscheck.trace_validation.semantics.interpreter import Interpreter, SavedStep
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -47,20 +47,21 @@ def list_trace_records(trace: Trace, params: Mapping[str, Any]) -> Iterator[Trac
         yield TraceRecord(step, variables, frozenset(messages), params)
 
 
-def read_trace_record(model: Model, variables: Variables, record: TraceRecord) -> SavedStep | Start:
+def read_trace_record(model: Model, interpreter: Interpreter, record: TraceRecord) -> SavedStep | Start:
     """Return the reading of a record. Variables and parameters that the model lacks are ignored."""
     params = {name: value for name, value in record.params.items() if name in model.params}
     if params.items() - model.params.items():
         return Start(**params)
+    translate = interpreter.steps.translator.translate_value
     facts: dict[str, Any] = {
-        path if "." in path.partition("[")[0] else f"self.{path}": text
+        path if "." in path.partition("[")[0] else f"self.{path}": translate(text)
         for path, text in record.variables.items()
-        if _exists(variables, path)
+        if _exists(interpreter.variables, path)
     }
-    facts["in_flight"] = record.in_flight
+    facts["in_flight"] = frozenset(map(translate, record.in_flight))
     if record.step is None:
         return SavedStep(after=facts)
-    return SavedStep(record.step.label, choices=record.step.chosen, after=facts)
+    return SavedStep(record.step.label, choices=tuple(map(translate, record.step.chosen)), after=facts)
 
 
 def _exists(variables: Variables, path: str) -> bool:

@@ -10,6 +10,7 @@ from decimal import Decimal
 from enum import Enum
 from typing import Any, Final
 
+from dscheck._compat.catalogue import list_class_names
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, key
 from dscheck.common.formatting import shorten
@@ -125,7 +126,7 @@ def matches_in_any_order(actual: Sequence[Any], logged: Sequence[Any]) -> bool:
 def find_difference(record: Any, pattern: Mapping[str, Any]) -> str | None:
     """Return the first field of a pattern that a message or record does not match."""
     names_class = "type" in pattern and not hasattr(record, "type")
-    if names_class and pattern["type"] not in (type(record), type(record).__name__):
+    if names_class and pattern["type"] not in (type(record), *list_class_names(type(record))):
         return "type"
     for name, logged in pattern.items():
         if getattr(record, name, MISSING) is logged or (names_class and name == "type"):

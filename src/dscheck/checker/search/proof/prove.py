@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck._compat.catalogue import translate_names
 from dscheck.checker.notation.inheritance import list_advisory_properties
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED
@@ -114,7 +115,7 @@ class _Prover:
         self._last_report_seconds = float("-inf")
         self._model, self._request, self._progress = model, request, progress
         self._budget = Budget(Limits(seconds=request.time, memory=request.memory))
-        self._properties = _select_properties(model, request.properties)
+        self._properties = _select_properties(model, translate_names(type(model), request.properties))
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped: list[str] = []
         self._advisory = list_advisory_properties(type(model)) if request.properties is None else []

@@ -1,0 +1,242 @@
+"""The former names of the catalogue's classes, functions and methods, which `catalogue_names.toml` lists.
+
+The model files have only the current names. The former ones keep working in three ways:
+
+* When a model's module is imported, it and its classes get each former name as an alias.
+* The catalogue calls methods by their current names, so it would miss an override of a former one. In a
+  subclass with such an override, the former name is *restored*: the catalogue's calls go to it, and results
+  show it. It is also restored if the subclass uses the current name for something else.
+* Names in options, logs and stored files are translated when they are read.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
+from inspect import getattr_static
+from pathlib import Path
+from types import ModuleType
+from typing import Any, Final
+
+_PACKAGE: Final = "dscheck.models."
+_RENAMED: Final = "__dscheck_renamed__"
+"""A class attribute: the current name of each renamed method, by its former name."""
+_ALIASES: Final = "__dscheck_aliases__"
+"""A class attribute: the members that this module has added to the class, by name."""
+_RESTORED: Final = "__dscheck_restored__"
+"""A class attribute: the former name of each method whose name is restored, by its current name."""
+_CLASS_NAMES: Final = "__dscheck_class_names__"
+"""An attribute of a renamed class: its current and its former name."""
+_STEP_NAME: Final = re.compile(r"\A\w+")
+_CONSTRUCTOR: Final = re.compile(r"\b[A-Z]\w*+(?=\()")
+
+
+class RenamedProperty(str):
+    """The name of a renamed property. It equals its former name too, for programs that compare results."""
+
+    former: str
+
+    def __eq__(self, other: object) -> bool:
+        return other in (str(self), self.former)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    __hash__ = str.__hash__
+
+
+@cache
+def read_table() -> dict[str, dict[str, str]]:
+    """Return the current names by model name and former name."""
+    import tomllib  # only catalogue models need it
+
+    return tomllib.loads(Path(__file__).with_name("catalogue_names.toml").read_text("utf-8"))
+
+
+def is_in_catalogue(definition: object) -> bool:
+    return str(getattr(definition, "__module__", "")).startswith(_PACKAGE)
+
+
+# -- aliases
+
+
+def add_aliases(module: ModuleType) -> None:
+    """Give a model's module and its classes their former names, also for what it imports from others."""
+    namespace = vars(module)
+    definitions = list(filter(is_in_catalogue, namespace.values()))
+    renamed: dict[str, str] = {}
+    for origin in [*(definition.__module__ for definition in definitions), module.__name__]:
+        renamed |= read_table().get(origin.rpartition(".")[2], {})
+    for former, current in renamed.items():
+        if current in namespace and former not in namespace and not _is_notation(namespace[current]):
+            namespace[former] = namespace[current]
+            if isinstance(namespace[current], type):
+                setattr(namespace[current], _CLASS_NAMES, (current, former))
+    for cls in definitions:
+        if isinstance(cls, type) and _RENAMED not in vars(cls):
+            methods = {old: new for old, new in renamed.items() if new in vars(cls) and old not in vars(cls)}
+            setattr(cls, _RENAMED, methods)
+            _alias_own_methods(cls)
+            if broken := vars(cls).get("breaks"):
+                type.__setattr__(cls, "breaks", with_former_name(broken, renamed))
+
+
+def _is_notation(value: object) -> bool:
+    """Return whether a global is a decorator such as `linearizable`, whose name a method may share."""
+    return str(getattr(value, "__module__", "")).startswith("dscheck.checker.")
+
+
+def _alias_own_methods(cls: type) -> None:
+    """Bind the former name in each class that defines the method, so that `super().former()` finds it."""
+    restored = get_restored(cls)
+    for former, current in list_renamed_methods(cls).items():
+        if defines(cls, current) and former not in vars(cls) and current not in restored:
+            _set_alias(cls, former, vars(cls)[current])
+
+
+def _set_alias(cls: type, name: str, member: object) -> None:
+    setattr(cls, name, member)
+    setattr(cls, _ALIASES, {**vars(cls).get(_ALIASES, {}), name: member})
+
+
+def defines(cls: type, name: str) -> bool:
+    """Return whether a class itself has a member of this name that is not an alias."""
+    members, aliases = vars(cls), vars(cls).get(_ALIASES, {})
+    return name in members and not (name in aliases and aliases[name] is members[name])
+
+
+# -- subclasses
+
+
+def restore_names(cls: type, is_unrelated: Callable[[type, str], bool]) -> None:
+    """Restore the former method names that a model or node class needs.
+
+    `is_unrelated(cls, name)` says whether a user's member has the current name only by coincidence.
+    """
+    renamed = list_renamed_methods(cls)
+    if not renamed:
+        return
+    restored: dict[str, str] = {}
+    for former, current in renamed.items():
+        is_taken = is_unrelated(cls, current)
+        if not is_taken and not any(defines(base, former) for base in cls.__mro__):
+            continue
+        restored[current] = former
+        is_taken |= any(defines(base, current) for base in cls.__mro__ if not is_in_catalogue(base))
+        if is_taken or is_in_catalogue(cls):  # an alias would replace a member that is still needed
+            _set_alias(cls, "__getattribute__", _get_attribute)
+        else:
+            _set_alias(cls, current, getattr_static(cls, former))
+    setattr(cls, _RESTORED, restored)
+    _alias_own_methods(cls)
+
+
+def _get_attribute(owner: object, name: str) -> Any:
+    """Look up an attribute; if the catalogue's code does so, use the restored name."""
+    former = get_restored(type(owner)).get(name)
+    if former and str(sys._getframe(1).f_globals.get("__name__")).startswith(_PACKAGE):
+        name = former
+    return object.__getattribute__(owner, name)
+
+
+def list_renamed_methods(cls: type) -> dict[str, str]:
+    """Return the current names of the methods that a class has from the catalogue, by former name."""
+    return {old: new for base in cls.__mro__ for old, new in vars(base).get(_RENAMED, {}).items()}
+
+
+def get_restored(cls: type) -> Mapping[str, str]:
+    """Return the restored names of a class, by current name."""
+    restored: Mapping[str, str] = vars(cls).get(_RESTORED, {})
+    return restored
+
+
+def iter_own_members(base: type, cls: type) -> Iterator[tuple[str, Any]]:
+    """Yield what `base` defines, without aliases, and under the names that its subclass `cls` uses."""
+    restored = get_restored(cls) if is_in_catalogue(base) else {}
+    aliases = vars(base).get(_ALIASES, {})
+    for name, member in vars(base).items():
+        if name not in aliases or defines(base, name):
+            yield restored.get(name, name), member
+
+
+# -- translation
+
+
+def map_method_names(model: type) -> dict[str, str]:
+    """Return the name that a model uses for each renamed method, by the method's other name."""
+    restored, names = get_restored(model), {}
+    for former, current in list_renamed_methods(model).items():
+        if current not in restored:
+            names[former] = current
+        elif not any(defines(base, current) for base in model.__mro__ if not is_in_catalogue(base)):
+            names[current] = former
+    return names
+
+
+def translate_name(model: type, name: str) -> str:
+    """Return the name that a model uses for an action or property. Any other name is returned as it is."""
+    return map_method_names(model).get(name, name)
+
+
+def translate_names(model: type, names: Iterable[str] | None) -> tuple[str, ...] | None:
+    """Translate a selection of properties. None, which selects all, stays None."""
+    return None if names is None else tuple(translate_name(model, name) for name in names)
+
+
+def with_former_name(name: str, renamed: Mapping[str, str]) -> str:
+    """Return the name of a property, as a `RenamedProperty` if it is among the values of `renamed`."""
+    for former, current in renamed.items():
+        if current == name:
+            both = RenamedProperty(name)
+            both.former = former
+            return both
+    return name
+
+
+def list_class_names(cls: type) -> tuple[str, ...]:
+    """Return the name of a class, and its former name if it has one."""
+    names: tuple[str, ...] = getattr(cls, _CLASS_NAMES, ())
+    return names if cls.__name__ in names else (cls.__name__,)  # a subclass inherits the attribute
+
+
+def map_class_names(classes: list[type[Any]]) -> dict[str, str]:
+    """Return the current names of these classes by their former ones, except those that one still has."""
+    in_use = {cls.__name__ for cls in classes}
+    return {name: cls.__name__ for cls in classes for name in list_class_names(cls) if name not in in_use}
+
+
+class Translator:
+    """Replaces former names in text that was printed for a model, as in `on_append(s2) Append(term=1)`."""
+
+    def __init__(self, model: type, received: list[type[Any]]) -> None:
+        """`received` has the classes of the messages that the model handles."""
+        modules = [sys.modules[base.__module__] for base in model.__mro__ if is_in_catalogue(base)]
+        classes = [value for module in modules for value in vars(module).values() if isinstance(value, type)]
+        self._methods = map_method_names(model)
+        self._classes = map_class_names([*received, *classes])
+
+    def translate_value(self, text: str) -> str:
+        """Translate a printed value or message."""
+        if not self._classes:
+            return text
+        return _CONSTRUCTOR.sub(lambda match: self._classes.get(match[0], match[0]), text)
+
+    def translate_label(self, label: str) -> str:
+        """Translate the name or label of a step or property."""
+        if label.isidentifier():
+            return self._methods.get(label, label)
+        label = _STEP_NAME.sub(lambda match: self._methods.get(match[0], match[0]), label)
+        return self.translate_value(label)
+
+    def translate_json(self, data: Any, field: str = "") -> Any:
+        """Translate a part of a saved result. `field` is the key under which it stands."""
+        if isinstance(data, dict):
+            return {key: self.translate_json(value, key) for key, value in data.items()}
+        if isinstance(data, list | tuple):
+            return [self.translate_json(item, field) for item in data]
+        if not isinstance(data, str):
+            return data
+        is_label = field in ("label", "name", "properties")
+        return self.translate_label(data) if is_label else self.translate_value(data)
