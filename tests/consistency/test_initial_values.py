@@ -11,7 +11,7 @@ import pytest
 from brute.orders import is_linearizable, is_sequentially_consistent
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.sessions import check as sessions
+from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History

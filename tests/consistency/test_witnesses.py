@@ -10,7 +10,7 @@ from consistency.builders import STALE_READ, build_sequential
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.isolation import check as isolation
 from dscheck.consistency.linearizability import check as linearizability
-from dscheck.consistency.sessions import check as sessions
+from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 

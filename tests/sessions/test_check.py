@@ -10,7 +10,13 @@ from dscheck import DscheckError, Verdict
 from dscheck.common.limits import Limits
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import list_implied
-from dscheck.consistency.sessions.check import IMPLICATIONS, LEVELS, canonicalize, check, is_supported
+from dscheck.consistency.sessions.registers.check import (
+    IMPLICATIONS,
+    LEVELS,
+    canonicalize,
+    check,
+    is_supported,
+)
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, History

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Verdict
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, History
 from sessions.timed_operations import Op, build_history, check_verdicts

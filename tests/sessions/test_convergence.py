@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from brute.sessions import converges
 from dscheck import Verdict
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, History
 from sampling import scale_count

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from sessions.timed_operations import Op, build_history
 
 

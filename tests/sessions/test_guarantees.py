@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from brute.sessions import ORACLES, holds
 from dscheck import Verdict
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.history import History
 from sampling import scale_count, subsample
 from sessions.generators import all_sessions, sessions

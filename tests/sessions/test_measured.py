@@ -12,8 +12,8 @@ import pytest
 
 from dscheck import Verdict
 from dscheck.consistency.reports import staleness_chart
-from dscheck.consistency.sessions.check import check
 from dscheck.consistency.sessions.registers import staleness
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.consistency.sessions.registers.uncertain_reads import PossibleWorlds
 from dscheck.histories.building import Builder
 from sessions.replica import Simulation, simulate_replica

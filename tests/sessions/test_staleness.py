@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from brute.sessions import holds, is_delta_atomic, is_k_atomic
 from dscheck import Verdict
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.history import History
 from sampling import scale_count
 from sessions.generators import sessions, transactions

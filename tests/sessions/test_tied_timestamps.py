@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 from dscheck import Verdict
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.history import INFO, History
 from dscheck.histories.reading import read
 from sessions.timed_operations import Op, build_history, check_verdicts

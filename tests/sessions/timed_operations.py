@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from dscheck import Verdict
-from dscheck.consistency.sessions.check import check
+from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.building import Builder
 from dscheck.histories.history import OK, History
 

@@ -45,7 +45,7 @@ from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.explanations import add_initial_value_advice
 from dscheck.consistency.replication import availability
 from dscheck.consistency.replication import check as replication
-from dscheck.consistency.sessions import check as sessions
+from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.consistency.sessions.sets import check as sets
 from dscheck.consistency.unknown_initial import search as unknown_initial
 from dscheck.histories.history import History

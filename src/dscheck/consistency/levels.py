@@ -14,7 +14,7 @@ from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.isolation import bank, timestamps
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.replication import check as replication
-from dscheck.consistency.sessions import check as sessions
+from dscheck.consistency.sessions.registers import check as sessions
 
 
 class Family(Enum):

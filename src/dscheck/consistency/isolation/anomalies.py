@@ -49,6 +49,8 @@ DIRECT_ANOMALY_NAMES: Final = {
     "lost-update": ("lost update", "lost update"),
     "cyclic-versions": ("cyclic versions", "contradictory version order"),
 }
+_LEVEL_SHAPES: Final = ("prefix", "item", "monotonic", "atomic", "causal", "lost-update")
+"""The shapes that are not classes of Adya's. The name of such a cycle depends on its edges."""
 _EDGE_ORDER: Final = ("wr", "rw", "ww", "session", "real-time")
 """The order in which a summary mentions the kinds of edges."""
 _COMMON_CYCLE_NAMES: Final = {
@@ -71,8 +73,9 @@ def build_direct_anomalies(
     first: dict[str, DirectFinding] = {}
     counts: Counter[str] = Counter()
     for finding in findings:
-        first.setdefault(finding[0], finding)
-        counts[finding[0]] += 1
+        kind = finding[0]
+        first.setdefault(kind, finding)
+        counts[kind] += 1
     return {
         kind: _build_direct_anomaly(history, explainer, finding, counts[kind])
         for kind, finding in first.items()
@@ -134,6 +137,7 @@ def _explain_finding(history: History, explainer: EdgeExplainer, finding: Direct
     if kind == "lost":
         missing = next(value for value in earlier_appends if value not in read)
         return f"{prefix}, which lacks {format_value(missing)}, although {writer} appended it before {value}."
+    # The order is incompatible: with another read, or else with the order of one transaction's appends.
     for other_read in iter_external_reads(history.operation(other_row), key):
         if any(left != right for left, right in zip(read, other_read, strict=False)):
             other_text = f"{writer} read {format_excerpt(other_read, element)}"
@@ -167,16 +171,10 @@ def classify_cycle(shape: str, edges: Sequence[Edge]) -> tuple[str, str]:
     """Return a cycle's name in the literature (with any session or real-time suffix) and its common name."""
     kinds = [edge.kind for edge in edges]
     anti_dependencies = sum(kind in ("rw", "predicate") for kind in kinds)
-    shape_names = {"prefix": "G-nonadjacent", "item": "G2-item"}
-    is_single = anti_dependencies == 1 and shape in (
-        "prefix",
-        "item",
-        "monotonic",
-        "atomic",
-        "causal",
-        "lost-update",
-    )
-    name = "G-single" if is_single else shape_names.get(shape, shape)
+    if anti_dependencies == 1 and shape in _LEVEL_SHAPES:
+        name = "G-single"
+    else:
+        name = {"prefix": "G-nonadjacent", "item": "G2-item"}.get(shape, shape)
     everyday = (
         _find_common_name(shape, edges, kinds)
         or _COMMON_CYCLE_NAMES[shape if shape in ("causal", "prefix") else name]

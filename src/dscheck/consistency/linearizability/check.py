@@ -116,7 +116,8 @@ def _recheck_other_readings(
 ) -> tuple[LevelResult, tuple[str, ...]]:
     """Recheck a violation under other meanings of the results; return the final result and any warnings."""
     if (lenient := treat_true_as_acknowledgement(history, specification)) is not None:
-        return run(lenient[0]), lenient[1]
+        lenient_history, warnings = lenient
+        return run(lenient_history), warnings
     if type(specification) is not Counter or not mark_updates_with_results(history).any():
         return result, ()
     readings = [(treat_as_previous_values(history), "are read as the counter's previous value")]

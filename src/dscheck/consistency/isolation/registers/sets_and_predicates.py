@@ -102,20 +102,9 @@ def _reduce_sets(history: History) -> ReducedHistory:
     """
     initial = set(initial_elements.encode_initial_elements(history))
     micro_operations: list[_MicroOperation] = []
-    offsets, lacking = [0], []
-    universe: dict[int, set[int]] = {}
-    for row in range(len(history)):
-        for _, kind, key, value in _iter_micro_operations(history, row, {READ, ADD}):
-            members = universe.setdefault(key, set())
-            if kind == ADD:
-                members.add(value)
-            elif value == NIL or COMPOUND <= value < ATOM:
-                members.update(_decode_items(history, value).tolist())
-            elif history.outcome[row] == OK:
-                name, result = map(format_literal, map(history.values.value, (key, value)))
-                raise history.error_at(
-                    row, f"a read of the set {name} must return its elements, not {result}"
-                )
+    offsets = [0]
+    lacking: list[tuple[int, int, int]] = []  # the row, the set, and an initial element that the read lacks
+    universe = _collect_elements(history)
     value_of, code = history.values.value, history.values.code
     names = {
         (key, element): code((value_of(key), value_of(element)))
@@ -156,28 +145,37 @@ def _reduce_sets(history: History) -> ReducedHistory:
     )
 
 
+def _collect_elements(history: History) -> dict[int, set[int]]:
+    """Return the elements that were added to each set, or read from it."""
+    elements: dict[int, set[int]] = {}
+    for row in range(len(history)):
+        for _, kind, key, value in _iter_micro_operations(history, row, {READ, ADD}):
+            members = elements.setdefault(key, set())
+            if kind == ADD:
+                members.add(value)
+            elif value == NIL or COMPOUND <= value < ATOM:
+                members.update(_decode_items(history, value).tolist())
+            elif history.outcome[row] == OK:
+                name = format_literal(history.values.value(key))
+                result = format_literal(history.values.value(value))
+                raise history.error_at(
+                    row, f"a read of the set {name} must return its elements, not {result}"
+                )
+    return elements
+
+
 def _replace_micro_operations(
     history: History, offsets: list[int], columns: Sequence[_MicroOperation]
 ) -> History:
-    kinds, keys, values = (
-        np.array([operation[field] for operation in columns], np.int64) for field in range(1, 4)
-    )
-    micro = MicroOperations(np.array(offsets, np.int64), kinds.astype(np.uint8), keys, values)
+    kinds = np.array([kind for _, kind, _, _ in columns], np.uint8)
+    keys = np.array([key for _, _, key, _ in columns], np.int64)
+    values = np.array([value for _, _, _, value in columns], np.int64)
+    micro = MicroOperations(np.array(offsets, np.int64), kinds, keys, values)
     return replace(history, micro=micro)
 
 
 def _collect_positions(columns: Sequence[_MicroOperation]) -> IntArray:
-    return np.array([operation[0] for operation in columns], np.int64)
-
-
-def _remove_micro_operations(history: History, indices: list[int]) -> History:
-    micro = history.micro
-    assert micro is not None
-    offsets = micro.offsets - np.searchsorted(np.array(indices, np.int64), micro.offsets)
-    mask = np.ones(len(micro.kind), np.bool_)
-    mask[indices] = False
-    columns = (micro.kind[mask], micro.key[mask], micro.value[mask])
-    return replace(history, micro=MicroOperations(offsets, *columns))
+    return np.array([index for index, _, _, _ in columns], np.int64)
 
 
 def _decode_items(history: History, code: int) -> IntArray:
@@ -201,7 +199,8 @@ def _reduce_scans(history: History) -> ReducedHistory:
         for index, kind, key, value in _iter_micro_operations(history, row, _SCAN_KINDS):
             if kind != SCAN:
                 columns.append((index, kind, key, value))
-                written_keys.update([key] if kind == WRITE else [])
+                if kind == WRITE:
+                    written_keys.add(key)
                 continue
             if history.outcome[row] != OK:
                 continue
@@ -221,7 +220,10 @@ def _reduce_scans(history: History) -> ReducedHistory:
     keys = plural(unknown, "key")
     gaps = (f"it is unknown whether a predicate matches {keys}",) if unknown else ()
     reduced, positions = _replace_micro_operations(history, offsets, columns), _collect_positions(columns)
-    items = ReducedHistory(_remove_micro_operations(reduced, unmatched), np.delete(positions, unmatched))
+    is_item = np.ones(len(columns), np.bool_)
+    is_item[unmatched] = False
+    item_steps = require_micro_operations(reduced).select(is_item)
+    items = ReducedHistory(replace(reduced, micro=item_steps), positions[is_item])
     return ReducedHistory(reduced, positions, tuple(predicates), items, gaps)
 
 

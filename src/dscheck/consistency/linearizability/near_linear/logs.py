@@ -37,6 +37,8 @@ class _PartitionChecker:
         }
         self._senders: dict[int, int] = {}
         """By offset: the row that sent the record."""
+        self._rank: dict[int, int] = {}
+        """By offset: the number of records before it. Offsets may have gaps."""
 
     def find_violation(self) -> Violation | None:
         if unsupported := set(self._function) - _FUNCTIONS:
@@ -78,7 +80,7 @@ class _PartitionChecker:
             elif (other := self._senders.setdefault(offset, row)) != row:
                 sends = f"{cite(history, other)} and {cite(history, row)}"
                 return (other, row), f"{sends} were both assigned offset {offset}"
-        unmatched_polls = dict[int, tuple[int, int]]()
+        unmatched_polls: dict[int, tuple[int, int]] = {}  # by offset, the value and the first poll of it
         for row, records in self._polls.items():
             for offset, value in records:
                 if offset in self._senders:
@@ -104,7 +106,7 @@ class _PartitionChecker:
         for value, value_offsets in offsets.items():
             senders = sends_without_offset.pop(value, [])
             if len(value_offsets) > len(senders):
-                row = polled[value_offsets[-1]][1]
+                _, row = polled[value_offsets[-1]]
                 text = format_value(history.values.value(value))
                 record = f"{text} at offset {value_offsets[-1]}"
                 return (row,), f"{cite(history, row)} observed {record}, but no send put it there"
@@ -122,7 +124,7 @@ class _PartitionChecker:
         history = self._history
         offsets = sorted(self._senders)
         self._rank = {offset: rank for rank, offset in enumerate(offsets)}
-        latest: list[int] = []
+        latest: list[int] = []  # by rank, the last send to begin among those up to that rank
         for offset in offsets:
             row = self._senders[offset]
             if latest and history.returned[row] < history.invoked[latest[-1]]:
@@ -147,28 +149,31 @@ class _PartitionChecker:
 
         Each indeterminate poll or assign allows its consumer one jump, at any later time.
         """
-        history, positions = self._history, dict[int, tuple[int, int]]()
-        allowed_jumps, ends = defaultdict[int, int](int), dict[int, int]()
+        history = self._history
+        positions: dict[int, tuple[int, int]] = {}  # by process, the rank of its last record, and that poll
+        allowed_jumps: defaultdict[int, int] = defaultdict(int)
+        ends: dict[int, int] = {}
         for row, function in zip(self._rows, self._function, strict=True):
             process = int(history.process[row])
             if ends.get(process, -1) > history.invoked[row]:
                 raise NotApplicableError("a process has overlapping operations")
             if history.outcome[row] == INFO:
-                allowed_jumps[process] += function in ("poll", "assign")
+                if function in ("poll", "assign"):
+                    allowed_jumps[process] += 1
                 continue
             ends[process] = int(history.returned[row])
             if function == "assign":
                 positions.pop(process, None)
             for offset, _ in self._polls.get(row, ()):
                 rank = self._rank[offset]
-                before, other = positions.get(process, (rank - 1, row))
-                if before != rank - 1 and (other == row or not allowed_jumps[process]):
-                    problem = (
-                        "skips a record"
-                        if other == row
-                        else f"does not continue where {cite(history, other)} ended"
-                    )
-                    yield (other, row), f"{cite(history, row)} {problem}"
-                elif before != rank - 1:
-                    allowed_jumps[process] -= 1
+                last_rank, last_poll = positions.get(process, (rank - 1, row))
                 positions[process] = rank, row
+                if rank == last_rank + 1:
+                    continue
+                if last_poll == row:
+                    yield (last_poll, row), f"{cite(history, row)} skips a record"
+                elif allowed_jumps[process]:
+                    allowed_jumps[process] -= 1
+                else:
+                    problem = f"does not continue where {cite(history, last_poll)} ended"
+                    yield (last_poll, row), f"{cite(history, row)} {problem}"

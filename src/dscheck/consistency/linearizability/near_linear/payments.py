@@ -87,6 +87,8 @@ class _Payment:
             return (earlier, later), f"{calls} returned different receipts for one payment"
         if not self._confirmed or not self._refused:
             return None
+        # For each amount, try its first accepted request as the payer. That request and the last refusals
+        # of the amount must all have begun before the payment was confirmed.
         first = {int(history.argument[row]): row for row in reversed(self._accepted)}
         last = {int(history.argument[row]): row for row in self._refused}
         for payer in first.values():
@@ -97,10 +99,8 @@ class _Payment:
                 return None
         row = max(last.values(), key=lambda row: int(history.invoked[row]))
         payer = min(self._confirmed, key=lambda row: int(history.returned[row]))
-        return (
-            payer,
-            row,
-        ), f"{cite(history, row)} was refused, although {cite(history, payer)} had paid it"
+        sentence = f"{cite(history, row)} was refused, although {cite(history, payer)} had paid it"
+        return (payer, row), sentence
 
 
 def _find_wrong_sum(history: History, payments: Sequence[_Payment], reads: Sequence[int]) -> Violation | None:

@@ -51,11 +51,13 @@ def _find_decrease(history: History, rows: Codes, ranks: Mapping[int, int]) -> _
             )
     order = np.argsort(order_key, kind="stable")
     rows, order_key = rows[order], order_key[order]
+    # An operation is late if it began after one that is higher in that order had completed.
     returned = np.append(history.returned[rows], NEVER)
     earliest_completion = np.minimum.accumulate(returned[::-1])[::-1]
     above = np.searchsorted(order_key, order_key, "right")
     late = np.flatnonzero(earliest_completion[above] < history.invoked[rows])
-    duplicate = _find_duplicate(history, rows[order_key % 2 == 0], order_key[order_key % 2 == 0])
+    is_update = order_key % 2 == 0
+    duplicate = _find_duplicate(history, rows[is_update], order_key[is_update])
     if not len(late):
         return duplicate
     index = late[returned[late].argmin()]
@@ -91,12 +93,12 @@ def check(history: History, datatype: str, rows: Codes | None = None) -> list[Ke
     is_sequence = datatype == "sequence"
     ranks = _rank_results(history, with_result) if is_sequence else {}
     results = []
+    sorted_keys = history.key[with_result]
     keys, first, count = np.unique(history.key[selected], return_index=True, return_counts=True)
     for index in np.argsort(first):
         key, operations = history.values.value(int(keys[index])), int(count[index])
-        key_rows = with_result[
-            slice(*np.searchsorted(history.key[with_result], [keys[index], keys[index] + 1]))
-        ]
+        start, end = np.searchsorted(sorted_keys, [keys[index], keys[index] + 1])
+        key_rows = with_result[start:end]
         if ranks is None:
             reason = "some results are not numbers"
             results.append(KeyResult(key=key, operations=operations, verdict=None, reason=reason))

@@ -59,9 +59,10 @@ def check(
     ]
     if not unproved or (lenient := treat_true_as_acknowledgement(history, Set())) is None:
         return results
-    retried = dict(zip(unproved, _check_levels(lenient[0], unproved, implications, budget), strict=True))
+    lenient_history, warnings = lenient
+    retried = dict(zip(unproved, _check_levels(lenient_history, unproved, implications, budget), strict=True))
     return [
-        replace(retried[name], warnings=(*lenient[1], *retried[name].warnings)) if name in retried else result
+        replace(retried[name], warnings=(*warnings, *retried[name].warnings)) if name in retried else result
         for name, result in zip(levels, results, strict=True)
     ]
 

@@ -37,6 +37,8 @@ def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | 
     is_acknowledged = is_change & (history.outcome == OK)
     for key, end in zip(history.key[is_acknowledged].tolist(), ends[is_acknowledged].tolist(), strict=True):
         last_change[key] = max(last_change.get(key, -1), end)
+    # An element is settled if an addition of it was acknowledged, or a read has shown it. Such a read
+    # counts as a change: only by its end had the addition certainly taken effect.
     indeterminate = _find_indeterminate_elements(changes)
     settled = pack_bits(
         [bits[-1] for by_element in changes.elements.values() for bits in by_element.values()],
@@ -46,7 +48,8 @@ def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | 
     for read in sorted(reads, key=lambda read: int(ends[read.row])):
         if new := read.observation.visible & indeterminate & ~settled:
             key = int(history.key[read.row])
-            last_change[key], settled = max(last_change[key], int(ends[read.row])), settled | new
+            last_change[key] = max(last_change[key], int(ends[read.row]))
+            settled |= new
     deadlines = {key: end + (time or 0) for key, end in last_change.items() if end >= 0}
     final = [read for read in reads if deadlines.get(int(history.key[read.row]), NEVER) < starts[read.row]]
     if history.final is not None and time is None:
@@ -61,15 +64,13 @@ def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | 
 def _find_indeterminate_elements(changes: SetChanges) -> int:
     """Return the bits of the elements whose additions are all indeterminate."""
     outcome = changes.history.outcome[changes.rows]
-    return pack_bits(
-        [
-            bits[-1]
-            for by_element in changes.elements.values()
-            for bits in by_element.values()
-            if all(outcome[bit] == INFO for bit in (bits if len(bits) == 1 else bits[:-1]))
-        ],
-        changes.bit_count,
-    )
+    indeterminate = [
+        bits[-1]
+        for key, by_element in changes.elements.items()
+        for element, bits in by_element.items()
+        if all(outcome[bit] == INFO for bit in changes.list_additions(key, element))
+    ]
+    return pack_bits(indeterminate, changes.bit_count)
 
 
 def _select_last_reads(changes: SetChanges, reads: Sequence[SetRead]) -> list[SetRead]:
