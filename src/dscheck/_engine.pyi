@@ -861,7 +861,7 @@ class MalformedFile(Exception):  # noqa: N818
 def read_foreign(format: str, files: list[bytes]) -> dict[str, Any]:
     """Read a history in another tool's format and return its columns by name.
 
-    See `History` in engine/src/histories/foreign.
+    See `History` in engine/src/history/reading/foreign.
     """
 
 # -- linearizability by data type

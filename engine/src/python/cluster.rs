@@ -6,8 +6,8 @@ use pyo3::exceptions::{PyException, PyMemoryError};
 use pyo3::prelude::*;
 
 use super::host::{python_error, to_search_error};
-use crate::budget::StopReason;
-use crate::search::{self, Message, SearchError, Transport};
+use crate::model::search::{self, Message, SearchError, Transport};
+use crate::util::budget::StopReason;
 
 pyo3::create_exception!(_engine, WorkerLost, PyException, "A worker has died, and its states are lost.");
 

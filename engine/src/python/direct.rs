@@ -5,8 +5,8 @@ use pyo3::prelude::*;
 use pyo3::types::{PyInt, PyList};
 
 use super::rules::decode_leaf;
-use crate::rules::{DirectResult, StateKey};
-use crate::search::{DirectQuery, Plan};
+use crate::model::rules::{DirectResult, StateKey};
+use crate::model::search::{DirectQuery, Plan};
 
 /// (slot, value) writes.
 type Changes = Vec<(u32, u32)>;

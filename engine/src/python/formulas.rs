@@ -2,10 +2,10 @@
 
 use pyo3::prelude::*;
 
-use crate::budget::{Budget, StopReason};
-use crate::liveness::{
+use crate::model::liveness::{
     AcceptedRun, Alphabet, Automaton, Factors, Fairness, Labels, Product, StateGraph, Transition,
 };
+use crate::util::budget::{Budget, StopReason};
 
 /// The fields of the `Transition`s of each state.
 type TransitionTable = Vec<Vec<(u64, u64, u32, u32)>>;

@@ -9,10 +9,10 @@ use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyDict};
 
 use super::direct;
-use crate::budget::StopReason;
-use crate::expand::Miss;
-use crate::rules::DirectResult;
-use crate::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError};
+use crate::model::expand::Miss;
+use crate::model::rules::DirectResult;
+use crate::model::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError};
+use crate::util::budget::StopReason;
 
 /// Forwards a search's queries and progress reports to Python, and polls for signals.
 pub struct PythonHost<'a> {
@@ -133,7 +133,7 @@ pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
         Ok(error) => return *error,
         Err(other) => other,
     };
-    if let Some(changed) = error.downcast_ref::<crate::search::ModelChanged>() {
+    if let Some(changed) = error.downcast_ref::<crate::model::search::ModelChanged>() {
         return ModelChanged::new_err((changed.tree, changed.error_text.clone()));
     }
     match error.downcast::<std::io::Error>() {

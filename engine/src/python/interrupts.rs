@@ -7,8 +7,8 @@ use std::sync::{Mutex, PoisonError};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError};
 use pyo3::prelude::*;
 
-use crate::budget::Budget;
-use crate::memory;
+use crate::util::budget::Budget;
+use crate::util::memory;
 
 /// A `sys.unraisablehook` that re-raises interrupts which Python would discard, such as those in finalisers.
 ///

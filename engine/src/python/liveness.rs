@@ -8,11 +8,11 @@ use pyo3::prelude::*;
 use super::formulas::FormulaQuestion;
 use super::interrupts::{Signals, run_with_budget};
 use super::search::{Search, State, StepTuple, step_to_tuple};
-use crate::budget::{Budget, StopReason};
-use crate::components::FilteredGraph;
-use crate::liveness::{self, Counterexample, Fairness, Labels, Property, StateGraph, StuckStates};
-use crate::memory::can_map;
-use crate::search::{SearchError, SearchOptions, build_state_graph};
+use crate::model::liveness::{self, Counterexample, Fairness, Labels, Property, StateGraph, StuckStates};
+use crate::model::search::{SearchError, SearchOptions, build_state_graph};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::FilteredGraph;
+use crate::util::memory::can_map;
 
 /// The result of checking liveness properties.
 #[pyclass(frozen, get_all, module = "dscheck._engine")]

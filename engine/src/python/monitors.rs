@@ -3,7 +3,7 @@
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
-use crate::monitors::{self, ClientEvent, MonitorVerdict, Specification};
+use crate::model::monitors::{self, ClientEvent, MonitorVerdict, Specification};
 
 /// A sequential specification that a Python object evaluates.
 struct PythonSpec(Py<PyAny>);

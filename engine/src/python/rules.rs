@@ -6,8 +6,8 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use pyo3::exceptions::{PyException, PyValueError};
 use pyo3::prelude::*;
 
-use crate::rules::{Leaf, Observation, Operator, Outcome, RuleSet, TreeKind, View};
-use crate::symmetry::{SwapImages, Symmetry};
+use crate::model::rules::{Leaf, Observation, Operator, Outcome, RuleSet, TreeKind, View};
+use crate::model::symmetry::{SwapImages, Symmetry};
 
 pyo3::create_exception!(_engine, Contradiction, PyException, "A run contradicts a recorded footprint.");
 

@@ -12,12 +12,12 @@ use super::cluster::make_transport;
 use super::host::{PythonHost, python_error};
 use super::liveness::{self, LivenessReport};
 use super::rules::Rules;
-use crate::budget::{Limits, StopReason};
-use crate::search::{
+use crate::model::search::{
     self, BreadthFirst, Coordinator, DistributedWalks, Journal, LocalBackend, RandomWalks, Refinement,
     SearchOptions, Session, StateBackend, StateSpace, Termination,
 };
-use crate::symmetry::{self, Asymmetry, MissingRule};
+use crate::model::symmetry::{self, Asymmetry, MissingRule};
+use crate::util::budget::{Limits, StopReason};
 
 pub type StepTuple = (i64, Vec<u32>, Vec<u32>);
 type SpecArguments<'py> = (Bound<'py, Rules>, Py<PyAny>, Vec<Vec<u32>>);

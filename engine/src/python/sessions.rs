@@ -6,11 +6,11 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict};
 
 use super::interrupts::{Signals, run_with_budget};
-use crate::budget::{Budget, StopReason};
-use crate::sessions::{
+use crate::history::sessions::{
     self, AccessColumns, Clock, Guarantee, KeyHistory, KnownOrders, Lists, PrefixVerdict, ReadStaleness,
     Requirements, StalenessBounds, StalenessWitness, ViewViolation,
 };
+use crate::util::budget::{Budget, StopReason};
 
 /// (session, operation, prior operation, cycle, reason for each edge, count). Operations are input rows.
 type ViolationTuple = (u32, u32, u32, Vec<u32>, Vec<Option<(u32, u32)>>, u64);

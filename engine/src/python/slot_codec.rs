@@ -9,8 +9,8 @@ use pyo3::{PyTraverseError, PyVisit};
 
 use super::rules::Rules;
 use super::value_keys::ValueKeys;
-use crate::hashing::FastMap;
-use crate::rules::{Outcome, RuleSet};
+use crate::model::rules::{Outcome, RuleSet};
+use crate::util::hashing::FastMap;
 
 /// The Python side of one slot.
 struct Variable {

@@ -7,7 +7,7 @@ use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
 use pyo3::types::{PyByteArray, PyBytes, PyDict};
 
-use crate::histories::foreign::{self, FormatError, History, InterruptPoller};
+use crate::history::reading::foreign::{self, FormatError, History, InterruptPoller};
 
 create_exception!(
     _engine,

@@ -1,7 +1,7 @@
 //! Bindings for out-of-core checking: distribute operation records to buckets, cut them, restore columns.
 
-use crate::histories::out_of_core::{self, PartitionKey};
-use crate::histories::{convert_set_reads, drop_echoes, split_keys};
+use crate::history::reading::out_of_core::{self, PartitionKey};
+use crate::history::reading::{convert_set_reads, drop_echoes, split_keys};
 use crate::python::histories::reader::{FunctionTable, columns_to_dict, to_python_error};
 use pyo3::prelude::*;
 use pyo3::types::PyDict;

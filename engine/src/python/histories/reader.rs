@@ -1,7 +1,7 @@
 //! Bindings for the streaming reader of histories in JSON, EDN and text logs.
 
-use crate::histories::out_of_core::{Drain, restore};
-use crate::histories::{
+use crate::history::reading::out_of_core::{Drain, restore};
+use crate::history::reading::{
     Columns, DeclaredFunctions, FormatOptions, Layout, Meaning, Names, Order, ReadError, StreamReader,
     Vocabulary, convert_micro_op_sets, convert_set_reads, drop_echoes, split_keys,
 };
@@ -59,7 +59,7 @@ fn to_vocabulary((functions, outcomes, table): VocabularyTuple) -> PyResult<Voca
 /// Counts the line feeds of a chunk, if all lines that begin in it are blank or begin an object.
 #[pyfunction]
 fn count_object_lines(chunk: &[u8], opener: u8) -> Option<usize> {
-    crate::histories::count_object_lines(chunk, opener)
+    crate::history::reading::count_object_lines(chunk, opener)
 }
 
 /// Parses one history, chunk by chunk.

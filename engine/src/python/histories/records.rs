@@ -1,6 +1,6 @@
 //! Parses the lines of a JSON log into dicts, for mappings.
 
-use crate::histories::sources::{Kind, parse_integer, scan_object};
+use crate::history::reading::sources::{Kind, parse_integer, scan_object};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyString};

@@ -1,6 +1,6 @@
 //! Bindings for the splitters of tables, and for the distinct cells of their columns.
 
-use crate::histories::sources::{
+use crate::history::reading::sources::{
     self, ColumnBuilder, DelimitedSplitter, Dialect, Kind, ObjectSplitter, Split, Stream, Time,
     parse_integer, parse_time, split_fields,
 };

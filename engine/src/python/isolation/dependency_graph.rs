@@ -7,11 +7,11 @@ use pyo3::exceptions::{PyMemoryError, PyTimeoutError, PyValueError};
 use pyo3::prelude::*;
 
 use super::transactions::Facts;
-use crate::budget::{Budget, StopReason};
-use crate::isolation::{
+use crate::history::isolation::{
     self, Cycle, CycleClass, CycleShape, DependencyChecker, Inference, OrderEdges, Visibility,
 };
 use crate::python::interrupts::{Signals, run_with_budget};
+use crate::util::budget::{Budget, StopReason};
 
 type StepTuple = (i64, i64, u8, i64);
 type CycleTuple = (Vec<StepTuple>, bool, u32, bool);
@@ -64,7 +64,7 @@ impl Dependencies {
     }
 
     fn key(&self, number: u32) -> i64 {
-        self.keys.get(number as usize).copied().unwrap_or(crate::histories::NIL)
+        self.keys.get(number as usize).copied().unwrap_or(crate::history::reading::NIL)
     }
 }
 

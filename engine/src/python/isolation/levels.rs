@@ -4,11 +4,13 @@ use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 
 use super::transactions::Facts;
-use crate::budget::StopReason;
-use crate::isolation::polygraph::{self, Edge, EdgeKind, PolygraphVerdict, Proof, ProofCase, WriteOrder};
-use crate::isolation::weak::{self, BaseOrder, CommitEdge, EdgeReason, WeakLevel};
-use crate::isolation::{ExcludedWriters, Read, ambiguous_writers};
+use crate::history::isolation::polygraph::{
+    self, Edge, EdgeKind, PolygraphVerdict, Proof, ProofCase, WriteOrder,
+};
+use crate::history::isolation::weak::{self, BaseOrder, CommitEdge, EdgeReason, WeakLevel};
+use crate::history::isolation::{ExcludedWriters, Read, ambiguous_writers};
 use crate::python::interrupts::{Signals, run_with_budget};
+use crate::util::budget::StopReason;
 
 fn parse_base_order(name: &str) -> PyResult<BaseOrder> {
     match name {

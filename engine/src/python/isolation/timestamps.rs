@@ -4,7 +4,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
 use super::column;
-use crate::isolation::timestamps;
+use crate::history::isolation::timestamps;
 
 type StampTuple = (&'static str, u32, i64, i64);
 

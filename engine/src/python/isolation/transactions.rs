@@ -7,9 +7,9 @@ use pyo3::prelude::*;
 
 use super::column;
 use super::dependency_graph::Dependencies;
-use crate::budget::Budget;
-use crate::isolation::registers::{self, ReadAnomalyKind};
-use crate::isolation::{self, Read, TransactionColumns, TransactionHistory};
+use crate::history::isolation::registers::{self, ReadAnomalyKind};
+use crate::history::isolation::{self, Read, TransactionColumns, TransactionHistory};
+use crate::util::budget::Budget;
 
 /// The transactions of a history, built from its columns.
 #[pyclass(frozen, module = "dscheck._engine")]

@@ -7,10 +7,10 @@ use pyo3::buffer::PyBuffer;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
-use crate::linearizability::by_type::{
+use crate::history::linearizability::by_type::{
     CheckOptions, Compounds, DataType, Discipline, HistoryRow, ObjectHistory, ObjectResult, partition_by_key,
 };
-use crate::linearizability::history::{OPEN, Role};
+use crate::history::linearizability::history::{OPEN, Role};
 use crate::python::interrupts::check_memory;
 
 const FAIL: u8 = 1;

@@ -7,9 +7,9 @@ use pyo3::buffer::{Element, PyBuffer};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 
-use crate::budget::{Limits, StopReason};
-use crate::linearizability::search as orders;
-use crate::linearizability::search::{Projection, SearchStop, SpecCallback, StepOracle};
+use crate::history::linearizability::search as orders;
+use crate::history::linearizability::search::{Projection, SearchStop, SpecCallback, StepOracle};
+use crate::util::budget::{Limits, StopReason};
 
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<Operations>()?;

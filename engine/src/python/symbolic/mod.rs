@@ -11,9 +11,9 @@ use pyo3::prelude::*;
 use self::roots::{Roots, StateSet};
 use self::work::Supervision;
 use super::rules::Rules;
-use crate::liveness::Fairness;
-use crate::rules::Leaf;
-use crate::symbolic::{
+use crate::model::liveness::Fairness;
+use crate::model::rules::Leaf;
+use crate::model::symbolic::{
     AbortFlag, AbortReason, AbstractModel, EMPTY, IDENTITY, Natural, Probe, ProbeCondition, ProbeKind, SetId,
     State, SymbolicSpace,
 };

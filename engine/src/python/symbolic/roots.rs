@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use pyo3::prelude::*;
 
-use crate::symbolic::{EMPTY, SetId};
+use crate::model::symbolic::{EMPTY, SetId};
 
 /// The root node of each live `StateSet`, indexed by its key.
 #[derive(Default)]

@@ -11,9 +11,9 @@ use pyo3::prelude::*;
 
 use super::roots::StateSet;
 use super::{Diagrams, abort_reason_name};
-use crate::budget::Limits;
-use crate::memory::stack_allowance;
-use crate::symbolic::{AbortReason, SetId, SymbolicSpace};
+use crate::model::symbolic::{AbortReason, SetId, SymbolicSpace};
+use crate::util::budget::Limits;
+use crate::util::memory::stack_allowance;
 
 /// MDD operations recurse once per slot, so they need a large stack.
 const STACK_BYTES: usize = 1 << 28;

@@ -1,6 +1,6 @@
 """Symbolic refinement checking: every step must map to a step of the abstract model, or stutter.
 
-The encoding is described in engine/src/symbolic/refinement.rs. Rules of the abstract model are learned
+The encoding is described in engine/src/model/symbolic/refinement.rs. Rules of the abstract model are learned
 lazily, until every step is explained, or an unexplained one starts in a state whose rules are all known.
 """
 

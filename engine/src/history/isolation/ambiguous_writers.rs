@@ -1,0 +1,178 @@
+//! Checks the levels up to causal consistency on histories with ambiguous reads.
+//!
+//! A SAT solver chooses a writer for each ambiguous read, and the resulting history is checked as usual. Each
+//! cycle adds a clause that blocks the choices on which it depends.
+
+use super::cdcl::CdclSolver;
+use super::facts::Facts;
+use super::minimal_core::{ExcludedWriters, WriterCase, minimize_core, split_by_writer};
+use super::polygraph::{self, NarrowedFacts, PolygraphVerdict, narrow_candidates};
+use super::weak::{self, BaseOrder, CommitEdge, EdgeReason, WeakLevel};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::FastMap;
+
+struct WriterSearch<'a> {
+    narrowed: &'a NarrowedFacts,
+    sat: CdclSolver,
+    /// The (ambiguous read, writer) of each variable.
+    variables: Vec<(u32, u32)>,
+    /// The variables of each read that has occurred in a cycle.
+    read_variables: FastMap<u32, Vec<u32>>,
+    /// The current writer of each ambiguous read.
+    chosen_writers: Vec<u32>,
+}
+
+/// A proof that a level is violated under every choice of writers.
+#[derive(Default)]
+pub struct WeakProof {
+    /// Cases that cover all choices. Empty if the budget ran out or there are too many.
+    pub cases: Vec<WriterCase<Vec<CommitEdge>>>,
+    /// Transactions that violate the level on their own.
+    pub core: Vec<u32>,
+    /// Whether every transaction of the core is needed.
+    pub is_minimal: bool,
+    pub excluded_writers: Vec<ExcludedWriters>,
+}
+
+impl WeakProof {
+    /// Wraps the single cycle of a history without ambiguous reads.
+    pub fn from_witness((steps, is_minimal): weak::WeakWitness) -> WeakProof {
+        let core = weak::cycle_transactions(&steps);
+        WeakProof { cases: vec![(Vec::new(), steps)], core, is_minimal, excluded_writers: Vec::new() }
+    }
+}
+
+/// Returns whether the level is violated under every choice of writers.
+///
+/// Prefix consistency is tried first: it is stronger, and cheaper to check when it holds.
+pub fn is_violated(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<bool, StopReason> {
+    let base = if level == WeakLevel::Causal { base.with_sessions() } else { base };
+    let Some(narrowed) = narrow_candidates(facts, level, base, budget)? else { return Ok(true) };
+    let prefix_verdict =
+        polygraph::check(facts, polygraph::StrongLevel::Prefix, base.with_sessions(), budget).0;
+    if matches!(prefix_verdict, PolygraphVerdict::Holds) {
+        return Ok(false);
+    }
+    let mut search = WriterSearch {
+        narrowed: &narrowed,
+        sat: CdclSolver::new(),
+        variables: Vec::new(),
+        read_variables: FastMap::default(),
+        chosen_writers: narrowed.writers.iter().filter_map(|writers| writers.last().copied()).collect(),
+    };
+    loop {
+        budget.check()?;
+        let resolved = narrowed.facts.with_writers(|index| Some(search.chosen_writers[index]));
+        let cycles = weak::find_disjoint_cycles(&resolved, level, base, budget)?;
+        if cycles.is_empty() {
+            return Ok(false);
+        }
+        if !cycles.iter().all(|steps| search.block_cycle(steps)) || !search.solve() {
+            return Ok(true);
+        }
+    }
+}
+
+/// Builds a proof of a violation, minimised as far as the budget allows.
+pub fn prove(facts: &Facts, level: WeakLevel, base: BaseOrder, budget: &Budget) -> WeakProof {
+    let must_see_base = matches!(level, WeakLevel::Atomic | WeakLevel::Causal);
+    let base = if level == WeakLevel::Causal { base.with_sessions() } else { base };
+    let reduced =
+        minimize_core(facts, base, must_see_base, budget, |facts| is_violated(facts, level, base, budget));
+    let result = split_by_writer(&reduced.facts, &|facts: &Facts| {
+        Ok(weak::find_disjoint_cycles(facts, level, base, budget)?.into_iter().min_by_key(Vec::len))
+    });
+    let mut cases = result.ok().flatten().unwrap_or_default();
+    for (sources, steps) in &mut cases {
+        sources.iter_mut().for_each(|read| read.renumber(&reduced.original_ids));
+        steps.iter_mut().for_each(|step| step.renumber(&reduced.original_ids));
+    }
+    WeakProof {
+        cases,
+        core: reduced.original_ids[1..].to_vec(),
+        is_minimal: reduced.is_minimal,
+        excluded_writers: reduced.excluded_writers,
+    }
+}
+
+impl WriterSearch<'_> {
+    /// Blocks the choices on which a cycle depends. Returns false if no choice remains.
+    fn block_cycle(&mut self, steps: &[CommitEdge]) -> bool {
+        let ambiguous_reads = &self.narrowed.facts.ambiguous_reads;
+        let mut clause = Vec::new();
+        for (reader, key, writer) in collect_reads(steps) {
+            let first = ambiguous_reads.partition_point(|read| read.reader < reader);
+            let own_reads = ambiguous_reads[first..].iter().take_while(|read| read.reader == reader);
+            let key_reads = own_reads.zip(first as u32..).filter(|(read, _)| read.key == key);
+            let blamed: Vec<u32> = key_reads
+                .map(|(_, index)| index)
+                .filter(|&index| self.chosen_writers[index as usize] == writer)
+                .collect();
+            for read in blamed {
+                let variable = self
+                    .ensure_variables(read)
+                    .into_iter()
+                    .find(|&candidate| self.variables[candidate as usize].1 == writer);
+                clause.extend(variable.map(|variable| 2 * variable + 1));
+            }
+        }
+        clause.sort_unstable();
+        clause.dedup();
+        self.sat.backtrack_to(0);
+        self.sat.add_clause(clause)
+    }
+
+    fn ensure_variables(&mut self, read: u32) -> Vec<u32> {
+        if let Some(existing) = self.read_variables.get(&read) {
+            return existing.clone();
+        }
+        let writers = &self.narrowed.writers[read as usize];
+        let variables: Vec<u32> = writers.iter().map(|_| self.sat.new_variable(read)).collect();
+        self.variables.extend(writers.iter().map(|&writer| (read, writer)));
+        self.sat.backtrack_to(0);
+        self.sat.add_clause(variables.iter().map(|variable| 2 * variable).collect());
+        self.read_variables.insert(read, variables.clone());
+        variables
+    }
+
+    /// Chooses writers that satisfy all clauses, preferring the previous choice. Returns false if there are
+    /// none.
+    fn solve(&mut self) -> bool {
+        loop {
+            if let Some(conflict) = self.sat.propagate() {
+                if !self.sat.learn(&conflict) {
+                    return false;
+                }
+            } else if let Some(variable) = self.sat.pick_branch_variable() {
+                let (read, writer) = self.variables[variable as usize];
+                self.sat.decide(2 * variable + u32::from(self.chosen_writers[read as usize] != writer));
+            } else {
+                break;
+            }
+        }
+        for (&(read, writer), variable) in self.variables.iter().zip(0u32..) {
+            if self.sat.is_true(2 * variable) {
+                self.chosen_writers[read as usize] = writer;
+            }
+        }
+        true
+    }
+}
+
+/// Returns the (reader, key, writer) of every read that the edges mention.
+fn collect_reads(steps: &[CommitEdge]) -> Vec<(u32, u32, u32)> {
+    let read_of = |step: &CommitEdge| match step.reason {
+        EdgeReason::ReadsFrom { key } => Some((step.target, key, step.source)),
+        EdgeReason::Overwritten { reader, key } => Some((reader, key, step.target)),
+        _ => None,
+    };
+    steps
+        .iter()
+        .flat_map(|step| read_of(step).into_iter().chain(collect_reads(&step.visibility_path)))
+        .collect()
+}

@@ -1,0 +1,105 @@
+//! Searches the dependency graph for the anomalies that define the isolation levels.
+
+use super::cycle_classes::{CycleClass, OrderEdges};
+use super::cycles::{self, Cycle, CycleStep};
+use super::graph::{DATA, DependencyGraph, REAL_TIME, SESSION, WR};
+use super::inference::Inference;
+use super::stale_reads::{self, VersionRanks, Visibility};
+use super::view::MaskedGraph;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::Components;
+
+/// Inferred dependencies, with the cyclic part of their graph.
+pub struct DependencyChecker {
+    pub inference: Inference,
+    /// The non-trivial strongly connected components, including session and real-time edges.
+    cyclic_graph: DependencyGraph,
+    /// Maps nodes of `cyclic_graph` to nodes of the full graph.
+    original_ids: Vec<u32>,
+    /// The number of edges of each kind.
+    pub edge_counts: Vec<(u8, usize)>,
+}
+
+impl DependencyChecker {
+    pub fn new(inference: Inference, budget: &Budget) -> Result<DependencyChecker, StopReason> {
+        let graph =
+            DependencyGraph::new(&inference.facts, &inference.dependencies, inference.hub_count as usize);
+        let edge_counts = (0..8).map(|bit| (1 << bit, graph.count_edges(1 << bit))).collect();
+        let view = MaskedGraph { graph: &graph, mask: DATA | SESSION | REAL_TIME, gate: None };
+        let (cyclic_graph, original_ids) =
+            graph.restrict_to_components(&Components::find(&view, budget)?.component_of);
+        Ok(DependencyChecker { inference, cyclic_graph, original_ids, edge_counts })
+    }
+
+    /// Returns whether the graph is acyclic even with session and real-time edges.
+    pub fn is_acyclic(&self) -> bool {
+        self.cyclic_graph.len() <= 1
+    }
+
+    /// Returns a shortest cycle of a class, in original transaction ids.
+    pub fn find_cycle(&self, class: CycleClass, budget: &Budget) -> Result<Option<Cycle>, StopReason> {
+        let shortest = cycles::find_shortest_cycle(&self.cyclic_graph, class, budget)?;
+        Ok(shortest.map(|cycle| Cycle { steps: self.restore_ids(cycle.steps), ..cycle }))
+    }
+
+    /// Returns a stale read as a cycle. `visibility` and `orders` together select the level.
+    pub fn find_stale_read(
+        &self,
+        visibility: Visibility,
+        orders: OrderEdges,
+        budget: &Budget,
+    ) -> Result<Option<Cycle>, StopReason> {
+        let facts = &self.inference.facts;
+        let ranks = VersionRanks::new(facts, &self.inference.is_partially_ordered);
+        let pair = match (orders, visibility) {
+            (OrderEdges::None, Visibility::EarlierReads | Visibility::Direct) => {
+                stale_reads::find_fractured_read(facts, &ranks, visibility, budget)?
+            }
+            (OrderEdges::Sessions, Visibility::Direct) => {
+                stale_reads::find_session_stale_read(facts, &ranks, budget)?
+            }
+            (OrderEdges::RealTime, Visibility::Direct) => {
+                stale_reads::find_real_time_stale_read(facts, &ranks, budget)?
+            }
+            (OrderEdges::Sessions | OrderEdges::RealTime, Visibility::EarlierReads) => None,
+            (_, Visibility::Transitive) => {
+                let mask = WR | SESSION | if orders == OrderEdges::RealTime { REAL_TIME } else { 0 };
+                let subgraph = (&self.cyclic_graph, &self.original_ids[..]);
+                let steps = stale_reads::find_causally_stale_read(facts, &ranks, subgraph, mask, budget)?;
+                let steps = steps.map(|steps| self.inference.label_predicate_steps(&self.restore_ids(steps)));
+                return Ok(steps.map(|steps| Cycle { steps, is_shortest: false, start_count: 1 }));
+            }
+        };
+        Ok(pair.map(|steps| Cycle {
+            steps: self.inference.label_predicate_steps(&steps),
+            is_shortest: true,
+            start_count: 1,
+        }))
+    }
+
+    /// Returns a lost update as a cycle: a transaction overwrote a version newer than the one that it read.
+    pub fn find_lost_update(&self, budget: &Budget) -> Result<Option<Cycle>, StopReason> {
+        let pair = stale_reads::find_lost_update(
+            &self.inference.facts,
+            &VersionRanks::new(&self.inference.facts, &self.inference.is_partially_ordered),
+            budget,
+        )?;
+        Ok(pair.map(|steps| Cycle {
+            steps: self.inference.label_predicate_steps(&steps),
+            is_shortest: true,
+            start_count: 1,
+        }))
+    }
+
+    fn restore_ids(&self, steps: Vec<CycleStep>) -> Vec<CycleStep> {
+        let original_id = |node: u32| self.original_ids[node as usize];
+        steps
+            .into_iter()
+            .map(|step| CycleStep {
+                source: original_id(step.source),
+                target: original_id(step.target),
+                ..step
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,298 @@
+//! Shortest cycle of a class, by BFS over the product of the dependency graph and the class's automaton.
+//!
+//! Strongly connected components or reachability first give the edges that can lie on such a cycle. The BFS
+//! starts only from those, with iterative deepening, bounded by the best cycle so far. If the budget runs out
+//! or the search is cancelled at that stage, it returns any cycle of the class.
+
+use super::cycle_classes::{AutomatonState, CycleClass, CycleShape, OrderEdges, STATE_COUNT};
+use super::graph::{DependencyGraph, HUB, INFERRED_WW, REAL_TIME, SESSION, WR, WW};
+use super::reachability::Reachability;
+use super::real_time::EarliestCompletions;
+use super::view::MaskedGraph;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::{Components, FilteredGraph};
+
+/// An edge between two transactions. A path through hubs counts as one step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CycleStep {
+    pub source: u32,
+    pub target: u32,
+    pub kind: u8,
+    pub key: u32,
+}
+
+/// A cycle; each step starts where the previous one ends.
+#[derive(Clone, Debug)]
+pub struct Cycle {
+    pub steps: Vec<CycleStep>,
+    /// Whether the class is proven to have no shorter cycle.
+    pub is_shortest: bool,
+    /// The number of start edges (start transactions, for real-time classes) found by the first stage.
+    pub start_count: u32,
+}
+
+/// The number of edge visits after which the search stops looking for a shorter cycle.
+const MAX_EDGE_VISITS: u64 = 40_000_000;
+/// The number of leading `DEPTH_LIMITS` at which simple cycles are tried first.
+const SIMPLE_CYCLE_ROUNDS: usize = 4;
+const DEPTH_LIMITS: [u32; 10] = [2, 3, 4, 6, 9, 14, 24, 48, 128, u32::MAX];
+
+/// Returns a shortest cycle of the class, if there is one.
+pub fn find_shortest_cycle(
+    graph: &DependencyGraph,
+    class: CycleClass,
+    budget: &Budget,
+) -> Result<Option<Cycle>, StopReason> {
+    let mut search = CycleSearch::new(graph, class);
+    if class.orders == OrderEdges::RealTime {
+        let earliest = EarliestCompletions::compute(graph, class, budget)?;
+        let starts: Vec<u32> =
+            (1..graph.transaction_count as u32).filter(|&txn| earliest.starts_cycle(graph, txn)).collect();
+        return Ok(search.find_real_time_cycle(&starts, &earliest, budget));
+    }
+    let view = MaskedGraph { graph, mask: class.edge_mask(), gate: class.gate() };
+    let components = Components::find(&view, budget)?;
+    let mut starts: Vec<(u32, u32)> = Vec::new();
+    for state in 0..view.len() as u32 {
+        let (node, component) = (view.node(state), components.component_of[state as usize]);
+        if graph.is_hub(node) || component == 0 {
+            continue;
+        }
+        for edge in graph.edges(node).filter(|&edge| graph.kind(edge) & class.start_edge_mask() != 0) {
+            let is_internal = view
+                .target(state, edge)
+                .is_some_and(|next| components.component_of[next as usize] == component);
+            starts.extend(is_internal.then_some((node, edge)));
+        }
+        budget.tick(1)?;
+    }
+    starts.sort_unstable();
+    starts.dedup();
+    if class.shape == CycleShape::Single {
+        starts = Reachability::new(graph, WW | INFERRED_WW | WR | class.edge_mask() & SESSION)
+            .filter_cycle_edges(&starts, budget)?;
+    }
+    if class.shape == CycleShape::NonAdjacent {
+        // Any closed walk is a valid witness, but a simple cycle is easier to read, so try a short one first.
+        search.simple_only = true;
+        let cycle = search.find_through_edges(&starts, &DEPTH_LIMITS[..SIMPLE_CYCLE_ROUNDS], budget);
+        search.simple_only = false;
+        if cycle.is_some() {
+            return Ok(cycle);
+        }
+    }
+    Ok(search.find_through_edges(&starts, &DEPTH_LIMITS, budget))
+}
+
+struct CycleSearch<'a> {
+    graph: &'a DependencyGraph,
+    class: CycleClass,
+    /// Per automaton state and node: the epoch of the last BFS that visited it.
+    visit_epochs: Vec<Vec<u32>>,
+    current_epoch: u32,
+    /// BFS entries: (node, automaton state, index of the parent entry, edge from the parent).
+    queue: Vec<(u32, AutomatonState, u32, u32)>,
+    edge_visits: u64,
+    /// Whether to accept only walks that visit no transaction twice.
+    simple_only: bool,
+}
+
+/// The queue index of a walk's last entry, and the walk's length.
+type WalkEnd = Option<(u32, u32)>;
+
+impl<'a> CycleSearch<'a> {
+    fn new(graph: &'a DependencyGraph, class: CycleClass) -> CycleSearch<'a> {
+        CycleSearch {
+            graph,
+            class,
+            visit_epochs: vec![Vec::new(); STATE_COUNT],
+            current_epoch: 0,
+            queue: Vec::new(),
+            edge_visits: 0,
+            simple_only: false,
+        }
+    }
+
+    /// Returns the shortest cycle through any of the given edges.
+    fn find_through_edges(
+        &mut self,
+        starts: &[(u32, u32)],
+        depths: &[u32],
+        budget: &Budget,
+    ) -> Option<Cycle> {
+        self.deepen(starts, depths, budget, |search, (node, first), max_length, budget| {
+            let (class, kind) = (search.class, search.graph.kind(first));
+            let is_goal = |state, target| target == node && class.accepts(state, kind);
+            let end = search.run_bfs(node, Some(first), max_length, budget, is_goal, |_, _| true)?;
+            Ok(end.map(|end| search.build_steps(end)))
+        })
+    }
+
+    /// Returns the shortest cycle that runs from a start transaction to one that completed before the start
+    /// was invoked.
+    fn find_real_time_cycle(
+        &mut self,
+        starts: &[u32],
+        earliest: &EarliestCompletions,
+        budget: &Budget,
+    ) -> Option<Cycle> {
+        self.deepen(starts, &DEPTH_LIMITS, budget, |search, node, max_length, budget| {
+            let (graph, class, invoked) = (search.graph, search.class, search.graph.invoked[node as usize]);
+            let precedes_start =
+                |target: u32| !graph.is_hub(target) && graph.returned[target as usize] < invoked;
+            let is_goal = |state, target| precedes_start(target) && class.accepts(state, 0);
+            let can_reach_goal = |state, target| earliest.get(target, state) < invoked;
+            let end = search.run_bfs(node, None, max_length - 1, budget, is_goal, can_reach_goal)?;
+            Ok(end.map(|end| {
+                let mut steps = search.build_steps(end);
+                let source = steps.last().map_or(node, |last| last.target);
+                steps.push(CycleStep { source, target: node, kind: REAL_TIME, key: super::graph::NO_KEY });
+                steps
+            }))
+        })
+    }
+
+    /// Returns the shortest cycle that `walk` finds from any start, trying each depth limit in turn.
+    fn deepen<T: Copy>(
+        &mut self,
+        starts: &[T],
+        depths: &[u32],
+        budget: &Budget,
+        mut walk: impl FnMut(&mut Self, T, u32, &Budget) -> Result<Option<Vec<CycleStep>>, StopReason>,
+    ) -> Option<Cycle> {
+        let mut best: Option<Vec<CycleStep>> = None;
+        let mut is_shortest = true;
+        'deeper: for &depth in depths {
+            for &start in starts {
+                let max_length = best.as_ref().map_or(depth, |best| depth.min(best.len() as u32 - 1));
+                if max_length < 2 {
+                    break;
+                }
+                let is_exhausted = best.is_some() && self.edge_visits > MAX_EDGE_VISITS;
+                let Some(cycle) =
+                    (!is_exhausted).then(|| walk(self, start, max_length, budget).ok()).flatten()
+                else {
+                    is_shortest = false;
+                    break 'deeper;
+                };
+                best = cycle.or(best);
+            }
+            if best.as_ref().is_some_and(|best| best.len() as u32 <= depth) {
+                break;
+            }
+        }
+        if best.is_none() && !is_shortest && !self.simple_only {
+            let unlimited = &Budget::new(None, None, &|| false);
+            best = starts.iter().find_map(|&start| walk(self, start, u32::MAX, unlimited).ok().flatten());
+        }
+        let start_count = starts.len() as u32;
+        best.map(|steps| Cycle { steps, is_shortest, start_count })
+    }
+
+    /// Returns the first walk of at most `max_length` steps that reaches a goal.
+    fn run_bfs(
+        &mut self,
+        start: u32,
+        first_edge: Option<u32>,
+        max_length: u32,
+        budget: &Budget,
+        is_goal: impl Fn(AutomatonState, u32) -> bool,
+        can_reach_goal: impl Fn(AutomatonState, u32) -> bool,
+    ) -> Result<WalkEnd, StopReason> {
+        self.current_epoch += 1;
+        self.queue.clear();
+        self.queue.push((start, self.class.initial_state(), u32::MAX, u32::MAX));
+        let mut level = 0..1;
+        for depth in 0..max_length {
+            let mut hubs: Vec<u32> = Vec::new();
+            for entry in level.clone() {
+                let forced_edge = first_edge.filter(|_| depth == 0);
+                let edges = forced_edge.map_or(self.graph.edges(self.queue[entry].0), |edge| edge..edge + 1);
+                let mut expansion = Some((entry as u32, edges));
+                while let Some((parent, edges)) = expansion.take() {
+                    let (_, state, _, _) = self.queue[parent as usize];
+                    self.edge_visits += edges.len() as u64;
+                    budget.tick(edges.len() as u64)?;
+                    for edge in edges {
+                        let (kind, target) = (self.graph.kind(edge), self.graph.target(edge));
+                        let Some(next) = self.class.step(state, kind) else { continue };
+                        if !self.mark_visited(target, next) || !can_reach_goal(next, target) {
+                            continue;
+                        }
+                        self.queue.push((target, next, parent, edge));
+                        let index = self.queue.len() as u32 - 1;
+                        if self.graph.is_hub(target) {
+                            hubs.push(index);
+                        } else if is_goal(next, target)
+                            && !(self.simple_only && self.repeats_transaction(index))
+                        {
+                            return Ok(Some((index, depth + 1)));
+                        }
+                    }
+                    expansion =
+                        hubs.pop().map(|index| (index, self.graph.edges(self.queue[index as usize].0)));
+                }
+            }
+            level = level.end..self.queue.len();
+            if level.is_empty() {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns whether the walk to a queue entry visits a transaction twice, ignoring its last node.
+    fn repeats_transaction(&self, end: u32) -> bool {
+        let mut seen: Vec<u32> = Vec::new();
+        let mut entry = self.queue[end as usize].2;
+        while entry != u32::MAX {
+            let (node, _, parent, _) = self.queue[entry as usize];
+            if !self.graph.is_hub(node) {
+                seen.push(node);
+            }
+            entry = parent;
+        }
+        let length = seen.len();
+        seen.sort_unstable();
+        seen.dedup();
+        seen.len() < length
+    }
+
+    /// Marks a product state as visited. Returns whether it was new.
+    fn mark_visited(&mut self, node: u32, state: AutomatonState) -> bool {
+        let epochs = &mut self.visit_epochs[state as usize];
+        if epochs.is_empty() {
+            epochs.resize(self.graph.len(), 0);
+        }
+        let epoch = &mut epochs[node as usize];
+        let is_new = *epoch != self.current_epoch;
+        *epoch = self.current_epoch;
+        is_new
+    }
+
+    /// Reconstructs the walk to a queue entry.
+    fn build_steps(&self, (end, _): (u32, u32)) -> Vec<CycleStep> {
+        let mut edges = Vec::new();
+        let mut entry = end;
+        while self.queue[entry as usize].2 != u32::MAX {
+            let (target, _, parent, edge) = self.queue[entry as usize];
+            edges.push((self.queue[parent as usize].0, target, edge));
+            entry = parent;
+        }
+        edges.reverse();
+        collapse_hubs(self.graph, &edges)
+    }
+}
+
+/// Converts (source, target, edge) triples into steps, merging each path through hubs into one step.
+pub fn collapse_hubs(graph: &DependencyGraph, edges: &[(u32, u32, u32)]) -> Vec<CycleStep> {
+    let mut steps: Vec<CycleStep> = Vec::new();
+    for &(source, target, edge) in edges {
+        let kind = graph.kind(edge);
+        match steps.last_mut() {
+            Some(last) if kind & HUB != 0 => last.target = target,
+            _ => steps.push(CycleStep { source, target, kind, key: graph.key(edge) }),
+        }
+    }
+    steps
+}

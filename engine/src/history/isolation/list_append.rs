@@ -1,0 +1,228 @@
+//! Dependency inference for list-append histories (Kingsbury and Alvaro, Elle, VLDB 2020).
+//!
+//! Transactions append unique elements, and a read returns the whole list. The longest list read from a key
+//! gives its version order, and every other read must be a prefix of it. A committed element that appears in
+//! no read follows all observed versions of its key.
+
+use super::facts::{EffectiveTransaction, Facts};
+use super::inference::{Anomaly, AnomalyKind, Inference};
+use super::observed_lists::{AppendSource, ListPrefix, ObservedLists};
+use super::transactions::{APPEND, READ, TransactionHistory, Transactions};
+use crate::history::reading::NIL;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::{FastMap, FastSet};
+
+struct ListRead {
+    reader: u32,
+    key: u32,
+    list: ListPrefix,
+    position: u32,
+    /// Whether the list ends with the reader's own earlier appends.
+    sees_own_appends: bool,
+}
+
+/// Infers the dependencies between transactions, and finds the non-cycle anomalies.
+pub fn infer_dependencies(history: &TransactionHistory, budget: &Budget) -> Result<Inference, StopReason> {
+    let owners = index_appends(history);
+    let mut anomalies: Vec<Anomaly> = Vec::new();
+    let mut lists = ObservedLists::new(history.keys.len());
+    let mut reads: Vec<ListRead> = Vec::new();
+    for txn in (0..history.unaborted.len()).filter(|&txn| history.unaborted.committed[txn]) {
+        collect_reads(history, txn, &mut reads, &mut anomalies);
+        budget.tick(history.unaborted.micro_ops(txn).len() as u64)?;
+    }
+    reads.iter().for_each(|read| lists.record(read.key, read.list, read.reader));
+    lists.check_prefixes(history, &owners, &mut anomalies, budget)?;
+    let (members, txn_ids) = select_members(history, &lists, &owners);
+    let facts = Facts::from_members(&members, history.sessions.len(), history.has_real_time);
+    let mut inference = Inference::new(facts, anomalies);
+    inference.order_witnesses =
+        lists.longest.iter().map(|list| list.reader.map(|txn| txn_ids[txn as usize])).collect();
+    lists.add_write_dependencies(history, &owners, &txn_ids, &mut inference, budget)?;
+    for read in reads.iter().filter(|read| read.sees_own_appends) {
+        add_read_dependencies(history, read, &owners, &txn_ids, &lists, &mut inference);
+        budget.tick(1)?;
+    }
+    lists.add_unobserved_writes(&mut inference);
+    Ok(inference)
+}
+
+/// Maps each (key, element) to the append that wrote it.
+fn index_appends(history: &TransactionHistory) -> FastMap<(u32, i64), AppendSource> {
+    let mut owners: FastMap<(u32, i64), AppendSource> = FastMap::default();
+    let mut counts: FastMap<u32, u32> = FastMap::default();
+    for (transactions, aborted) in [(&history.unaborted, false), (&history.aborted, true)] {
+        for txn in 0..transactions.len() {
+            counts.clear();
+            for micro_op in
+                transactions.micro_ops(txn).filter(|&micro_op| transactions.kind[micro_op] == APPEND)
+            {
+                let append_count = counts.entry(transactions.key[micro_op]).or_default();
+                let transaction = txn as u32;
+                let owner = AppendSource {
+                    transaction,
+                    append_index: *append_count,
+                    is_last: false,
+                    aborted,
+                    is_ambiguous: false,
+                    aborted_rival: None,
+                };
+                *append_count += 1;
+                owners
+                    .entry((transactions.key[micro_op], transactions.value[micro_op]))
+                    .and_modify(|existing| {
+                        existing.is_ambiguous |= !aborted || existing.aborted;
+                        existing.aborted_rival = existing.aborted_rival.or(aborted.then_some(transaction));
+                    })
+                    .or_insert(owner);
+            }
+            for micro_op in
+                transactions.micro_ops(txn).filter(|&micro_op| transactions.kind[micro_op] == APPEND)
+            {
+                if let Some(owner) =
+                    owners.get_mut(&(transactions.key[micro_op], transactions.value[micro_op]))
+                {
+                    let is_own = owner.transaction == txn as u32 && owner.aborted == aborted;
+                    owner.is_last = if is_own {
+                        owner.append_index + 1 == counts[&transactions.key[micro_op]]
+                    } else {
+                        owner.is_last
+                    };
+                }
+            }
+        }
+    }
+    owners
+}
+
+/// Returns the transactions that took effect, in invocation order, and the id of each unaborted transaction
+/// (0 if it is excluded).
+///
+/// An indeterminate transaction took effect if one of its elements was read.
+fn select_members(
+    history: &TransactionHistory,
+    lists: &ObservedLists,
+    owners: &FastMap<(u32, i64), AppendSource>,
+) -> (Vec<EffectiveTransaction>, Vec<u32>) {
+    let mut is_member: Vec<bool> = history.unaborted.committed.clone();
+    let mut visited: FastSet<(u32, i64)> = FastSet::default();
+    for (key, list) in lists.maximal_lists() {
+        for &element in list.items(history) {
+            if visited.insert((key, element)) {
+                if let Some(owner) =
+                    owners.get(&(key, element)).filter(|owner| !owner.aborted && !owner.is_ambiguous)
+                {
+                    is_member[owner.transaction as usize] = true;
+                }
+            }
+        }
+    }
+    let mut txn_ids = vec![0; history.unaborted.len()];
+    let mut members = Vec::new();
+    for txn in (0..history.unaborted.len()).filter(|&txn| is_member[txn]) {
+        let transactions = &history.unaborted;
+        members.push(EffectiveTransaction {
+            row: transactions.row[txn],
+            session: transactions.session[txn],
+            is_committed: transactions.committed[txn],
+            invoked: transactions.invoked[txn],
+            returned: transactions.returned[txn],
+        });
+        txn_ids[txn] = members.len() as u32;
+    }
+    (members, txn_ids)
+}
+
+/// Collects a transaction's reads with its own appends stripped, and reports reads that miss those appends.
+fn collect_reads(
+    history: &TransactionHistory,
+    txn: usize,
+    reads: &mut Vec<ListRead>,
+    anomalies: &mut Vec<Anomaly>,
+) {
+    let transactions: &Transactions = &history.unaborted;
+    let micro_ops = transactions.micro_ops(txn);
+    for micro_op in micro_ops.clone().filter(|&micro_op| transactions.kind[micro_op] == READ) {
+        let (key, list) = (transactions.key[micro_op], transactions.value[micro_op]);
+        let items = history.items(list);
+        let own = (micro_ops.start..micro_op)
+            .filter(|&before| transactions.kind[before] == APPEND && transactions.key[before] == key)
+            .map(|before| transactions.value[before]);
+        let own_elements: Vec<i64> = own.collect();
+        let sees_own_appends = items.ends_with(&own_elements);
+        let mut own_suffix_length = own_elements.len();
+        if !sees_own_appends {
+            own_suffix_length = items
+                .iter()
+                .rev()
+                .take(own_suffix_length)
+                .take_while(|element| own_elements.contains(element))
+                .count();
+            let detail = own_elements.last().copied().unwrap_or(NIL);
+            anomalies.push(Anomaly::new(
+                AnomalyKind::Internal,
+                key,
+                detail,
+                list,
+                [transactions.row[txn], transactions.row[txn]],
+            ));
+        }
+        let list = ListPrefix { code: list, length: (items.len() - own_suffix_length) as u32 };
+        reads.push(ListRead { reader: txn as u32, key, list, position: micro_op as u32, sees_own_appends });
+    }
+}
+
+/// Adds the wr and rw dependencies of one read.
+fn add_read_dependencies(
+    history: &TransactionHistory,
+    read: &ListRead,
+    owners: &FastMap<(u32, i64), AppendSource>,
+    txn_ids: &[u32],
+    lists: &ObservedLists,
+    inference: &mut Inference,
+) {
+    let items = read.list.items(history);
+    let reader = txn_ids[read.reader as usize];
+    let row = history.unaborted.row[read.reader as usize];
+    let mut is_past_version = true;
+    let owner = |element: i64| owners.get(&(read.key, element)).filter(|owner| !owner.is_ambiguous);
+    if let Some(&element) = items.last() {
+        match owner(element) {
+            Some(last) if last.aborted => {} // already reported by `check_list`
+            Some(last) if last.transaction == read.reader => {
+                is_past_version = false;
+                inference.anomalies.push(Anomaly::new(
+                    AnomalyKind::FutureRead,
+                    read.key,
+                    element,
+                    read.list.code,
+                    [row, row],
+                ));
+            }
+            Some(last) => {
+                let writer = txn_ids[last.transaction as usize];
+                if !last.is_last {
+                    let rows = [row, history.unaborted.row[last.transaction as usize]];
+                    inference.anomalies.push(Anomaly::new(
+                        AnomalyKind::IntermediateRead,
+                        read.key,
+                        element,
+                        read.list.code,
+                        rows,
+                    ));
+                }
+                if lists.is_agreed_prefix(read.key, read.list) {
+                    inference.add_read(reader, read.key, writer, read.position);
+                } else {
+                    inference.add_wr(read.key, writer, reader);
+                }
+            }
+            None => inference.coverage.unknown_reads += 1,
+        }
+    } else {
+        inference.add_read(reader, read.key, 0, read.position);
+    }
+    if is_past_version && lists.is_agreed_prefix(read.key, read.list) {
+        lists.add_anti_dependency(read.key, read.list, reader, inference);
+    }
+}

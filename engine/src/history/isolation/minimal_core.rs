@@ -1,0 +1,235 @@
+//! Minimal violating core of a history with ambiguous reads.
+//!
+//! Removing a writer also removes every read that might be from it, so transactions cannot be removed first.
+//! The three stages remove reads, then candidate writers that session and real-time order rule out, and
+//! finally transactions.
+
+use super::facts::{Facts, Read};
+use super::polygraph::{ReadCandidates, compute_precedence};
+use super::subset::restrict;
+use super::weak::BaseOrder;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::minimization::minimize_by_chunks;
+
+/// A subset of transactions that violates a level on its own.
+pub struct MinimalCore {
+    /// The subset, renumbered.
+    pub facts: Facts,
+    /// Maps ids in the subset to ids in the full history.
+    pub original_ids: Vec<u32>,
+    /// Whether minimisation ran to completion, so that every transaction is needed.
+    pub is_minimal: bool,
+    pub excluded_writers: Vec<ExcludedWriters>,
+}
+
+/// Transactions that wrote the value of an ambiguous read, but that session or real-time order rules out as
+/// its writer.
+#[derive(Clone, Copy, Debug)]
+pub struct ExcludedWriters {
+    pub reader: u32,
+    pub key: u32,
+    /// The transaction that overwrote them before the read, or the reader itself if they follow the read.
+    pub excluded_by: u32,
+    /// Whether the exclusion depends on real-time order.
+    pub needs_real_time: bool,
+    /// The number of such transactions, not counting the initial one.
+    pub count: u32,
+}
+
+/// Minimises a history that violates a level. `must_see_base` is whether the level makes a reader see its
+/// predecessors in the base order.
+pub fn minimize_core(
+    facts: &Facts,
+    base: BaseOrder,
+    must_see_base: bool,
+    budget: &Budget,
+    is_violated: impl Fn(&Facts) -> Result<bool, StopReason>,
+) -> MinimalCore {
+    let mut readers: Vec<u32> = facts.reads.iter().map(|read| read.reader).collect();
+    readers.extend(facts.ambiguous_reads.iter().map(|read| read.reader));
+    readers.sort_unstable();
+    readers.dedup();
+    if let Ok(Some(reader)) = find_unsatisfiable_reader(facts, base, must_see_base, budget) {
+        if matches!(is_violated(&restrict_reads(facts, &[reader])), Ok(true)) {
+            readers = vec![reader];
+        }
+    }
+    let mut is_minimal =
+        minimize_by_chunks(&mut readers, |kept| is_violated(&restrict_reads(facts, kept))).is_ok();
+    let mut facts = restrict_reads(facts, &readers);
+    let mut excluded_writers = Vec::new();
+    if let Ok(Some(narrowed)) = exclude_impossible_writers(&facts, base, must_see_base, budget) {
+        (facts, excluded_writers) = narrowed;
+    }
+    let mut core = relevant_transactions(&facts);
+    is_minimal &= minimize_by_chunks(&mut core, |kept| is_violated(&restrict(&facts, kept))).is_ok();
+    core.sort_unstable();
+    let facts = restrict(&facts, &core);
+    core.insert(0, 0);
+    let reads = facts.reads.iter().map(|read| (core[read.reader as usize], read.key));
+    let reads: Vec<(u32, u32)> = reads
+        .chain(facts.ambiguous_reads.iter().map(|read| (core[read.reader as usize], read.key)))
+        .collect();
+    excluded_writers.retain(|group: &ExcludedWriters| reads.contains(&(group.reader, group.key)));
+    MinimalCore { facts, original_ids: core, is_minimal, excluded_writers }
+}
+
+/// Returns a reader that has a read with no possible writer under the base order. Such a reader alone is
+/// enough for a violation.
+fn find_unsatisfiable_reader(
+    facts: &Facts,
+    base: BaseOrder,
+    must_see_base: bool,
+    budget: &Budget,
+) -> Result<Option<u32>, StopReason> {
+    let without_reads = Facts { reads: Vec::new(), ..facts.clone() };
+    let Some((polygraph, precedence, _)) = compute_precedence(&without_reads, base, budget)? else {
+        return Ok(None);
+    };
+    for read in &facts.ambiguous_reads {
+        budget.check()?;
+        if ReadCandidates::new(&polygraph, &precedence, must_see_base.then_some(&precedence.reach), read)
+            .sources()
+            .next()
+            .is_none()
+        {
+            return Ok(Some(read.reader));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns a copy with only the reads of `readers`, which must be sorted.
+fn restrict_reads(facts: &Facts, readers: &[u32]) -> Facts {
+    let is_kept = |reader: u32| readers.binary_search(&reader).is_ok();
+    let mut restricted = Facts { reads: Vec::new(), ambiguous_reads: Vec::new(), ..facts.clone() };
+    restricted.reads.extend(facts.reads.iter().filter(|read| is_kept(read.reader)));
+    restricted.ambiguous_reads.extend(facts.ambiguous_reads.iter().filter(|read| is_kept(read.reader)));
+    restricted
+}
+
+/// Returns the readers, and the writers of every key that was read.
+fn relevant_transactions(facts: &Facts) -> Vec<u32> {
+    let readers = facts.reads.iter().map(|read| (read.reader, read.key));
+    let readers: Vec<(u32, u32)> =
+        readers.chain(facts.ambiguous_reads.iter().map(|read| (read.reader, read.key))).collect();
+    let mut transactions: Vec<u32> = readers.iter().map(|read| read.0).collect();
+    transactions.extend(readers.iter().flat_map(|read| &facts.writers[read.1 as usize]));
+    transactions.sort_unstable();
+    transactions.dedup();
+    transactions
+}
+
+/// Removes the candidate writers that the base order rules out, and returns them grouped by reason. A read
+/// that would lose all its candidates keeps the last one.
+fn exclude_impossible_writers(
+    facts: &Facts,
+    base: BaseOrder,
+    must_see_base: bool,
+    budget: &Budget,
+) -> Result<Option<(Facts, Vec<ExcludedWriters>)>, StopReason> {
+    let without_reads = Facts { reads: Vec::new(), ..facts.clone() };
+    let Some(base_order) = compute_precedence(&without_reads, base, budget)? else { return Ok(None) };
+    let session_base = if base == BaseOrder::RealTime { BaseOrder::Sessions } else { base };
+    let Some(session_order) = compute_precedence(&without_reads, session_base, budget)? else {
+        return Ok(None);
+    };
+    let mut positions = vec![0u32; base_order.0.node_count];
+    base_order.2.iter().zip(0u32..).for_each(|(&node, index)| positions[node as usize] = index);
+    let (mut writers, mut excluded_writers) = (Vec::new(), Vec::new());
+    for read in &facts.ambiguous_reads {
+        budget.check()?;
+        let mut excluded: Vec<(u32, ExcludedWriters)> = Vec::new();
+        let mut remaining = Vec::new();
+        let [exclude_by_sessions, exclude_by_base] =
+            [&session_order, &base_order].map(|(polygraph, precedence, _)| {
+                let candidates = ReadCandidates::new(
+                    polygraph,
+                    precedence,
+                    must_see_base.then_some(&precedence.reach),
+                    read,
+                );
+                let mut seen = candidates.visible_writers.clone();
+                seen.sort_unstable_by_key(|&writer| u32::MAX - positions[writer as usize]);
+                move |writer: u32| {
+                    let is_older = |&&overwriter: &&u32| {
+                        overwriter != writer && (writer == 0 || precedence.reach.reaches(writer, overwriter))
+                    };
+                    let follows_read = precedence.reach.reaches(read.reader, writer);
+                    if follows_read { Some(read.reader) } else { seen.iter().find(is_older).copied() }
+                }
+            });
+        for &writer in
+            facts.candidate_writers[read.value as usize].iter().filter(|&&writer| writer != read.reader)
+        {
+            let by_session = exclude_by_sessions(writer).map(|overwriter| (overwriter, false));
+            let Some((excluded_by, needs_real_time)) =
+                by_session.or_else(|| exclude_by_base(writer).map(|overwriter| (overwriter, true)))
+            else {
+                remaining.push(writer);
+                continue;
+            };
+            let (reader, key) = (read.reader, read.key);
+            excluded.push((writer, ExcludedWriters { reader, key, excluded_by, needs_real_time, count: 1 }));
+        }
+        if remaining.is_empty() {
+            excluded.sort_by_key(|(writer, group)| {
+                (group.excluded_by != read.reader, group.needs_real_time, positions[*writer as usize])
+            });
+            remaining.extend(excluded.pop().map(|last| last.0));
+        }
+        excluded_writers.extend(group_by_reason(excluded));
+        writers.push(remaining);
+    }
+    let mut remaining = facts.with_writers(|index| (writers[index].len() == 1).then(|| writers[index][0]));
+    writers.retain(|writers| writers.len() > 1);
+    remaining.ambiguous_reads.iter_mut().zip(0u32..).for_each(|(read, value)| read.value = value);
+    remaining.candidate_writers = writers;
+    Ok(Some((remaining, excluded_writers)))
+}
+
+/// Merges the (writer, exclusion) pairs of one read that have the same reason.
+fn group_by_reason(mut excluded: Vec<(u32, ExcludedWriters)>) -> Vec<ExcludedWriters> {
+    let reason = |(_, group): &(u32, ExcludedWriters)| (group.excluded_by, group.needs_real_time);
+    excluded.sort_by_key(reason);
+    let merge = |group: &[(u32, ExcludedWriters)]| {
+        let count = group.iter().filter(|(writer, _)| *writer != 0).count() as u32;
+        ExcludedWriters { count, ..group[0].1 }
+    };
+    excluded.chunk_by(|a, b| reason(a) == reason(b)).map(merge).collect()
+}
+
+/// An assignment of writers to ambiguous reads, with a proof that it violates the level.
+pub type WriterCase<T> = (Vec<Read>, T);
+
+/// Returns cases that cover all choices of writers for the ambiguous reads, each with its proof.
+///
+/// A case is not split further once its assumptions violate the level. Returns `None` if some choice
+/// satisfies the level or there are too many cases.
+pub fn split_by_writer<T>(
+    facts: &Facts,
+    prove: &impl Fn(&Facts) -> Result<Option<T>, StopReason>,
+) -> Result<Option<Vec<WriterCase<T>>>, StopReason> {
+    const MAX_CASES: usize = 100;
+    let mut cases = Vec::new();
+    let mut worklist = vec![(facts.clone(), Vec::new())];
+    while let Some((facts, assumptions)) = worklist.pop() {
+        let resolved = Facts { ambiguous_reads: Vec::new(), ..facts.clone() };
+        if let Some(proof) = prove(&resolved)? {
+            cases.push((assumptions, proof));
+            continue;
+        }
+        let Some(&read) = facts.ambiguous_reads.first() else { return Ok(None) };
+        for &writer in
+            facts.candidate_writers[read.value as usize].iter().filter(|&&writer| writer != read.reader)
+        {
+            let mut assumptions = assumptions.clone();
+            assumptions.push(Read { reader: read.reader, key: read.key, writer, position: read.position });
+            worklist.push((facts.with_writers(|index| (index == 0).then_some(writer)), assumptions));
+        }
+        if cases.len() + worklist.len() > MAX_CASES {
+            return Ok(None);
+        }
+    }
+    Ok(Some(cases))
+}

@@ -1,0 +1,397 @@
+//! The lists read from each key, and the version order that they imply.
+
+use super::graph::{Dependency, HUB, RW};
+use super::inference::{Anomaly, AnomalyKind, Inference};
+use super::transactions::{APPEND, TransactionHistory};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::{FastMap, FastSet};
+
+/// The append that wrote an element.
+#[derive(Clone, Copy, Debug)]
+pub struct AppendSource {
+    /// The transaction's index among the aborted or the unaborted transactions, according to `aborted`.
+    pub transaction: u32,
+    /// The number of earlier appends to the key by the same transaction.
+    pub append_index: u32,
+    pub is_last: bool,
+    pub aborted: bool,
+    /// Whether the element was appended more than once, so that its writer is unknown.
+    pub is_ambiguous: bool,
+    /// The index of an aborted transaction that appended the same element, and may be the one that was read.
+    pub aborted_rival: Option<u32>,
+}
+
+/// A list as read, without the reader's own trailing appends.
+///
+/// Such a read does not show the final position of those appends: before it commits, a transaction may see
+/// them after a version that is no longer the latest.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug, Default)]
+pub struct ListPrefix {
+    pub code: i64,
+    pub length: u32,
+}
+
+impl ListPrefix {
+    pub fn items(self, history: &TransactionHistory) -> &[i64] {
+        &history.items(self.code)[..self.length as usize]
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+pub struct LongestRead {
+    pub list: ListPrefix,
+    /// The index of a committed transaction that read it; `None` if the key was never read.
+    pub reader: Option<u32>,
+}
+
+impl LongestRead {
+    fn length(&self) -> usize {
+        self.list.length as usize
+    }
+}
+
+/// The distinct lists read from all keys.
+pub struct ObservedLists {
+    pub longest: Vec<LongestRead>,
+    readers: Vec<(u32, ListPrefix, u32)>,
+    recorded: FastSet<(u32, ListPrefix)>,
+    /// For each list that is not a prefix of its key's longest list: the length of their common prefix.
+    divergent: FastMap<(u32, ListPrefix), usize>,
+    /// Per key: the length of the duplicate-free prefix that no read contradicts.
+    agreed_lengths: Vec<usize>,
+    /// Elements of the longest lists.
+    observed_elements: FastSet<(u32, i64)>,
+    /// Elements that occur twice in a list and that an aborted transaction also appended. Their writer is
+    /// unknown.
+    contested_elements: FastSet<(u32, i64)>,
+    /// Per key: the writer of each element of the agreed prefix; 0 if unknown.
+    versions: Vec<Vec<u32>>,
+    /// Per key and position: the first known writer at or after that position; 0 if there is none.
+    next_writers: Vec<Vec<u32>>,
+    /// Per key: the transactions whose final append is not in the longest list.
+    unobserved_writers: Vec<Vec<u32>>,
+}
+
+impl ObservedLists {
+    pub fn new(key_count: usize) -> ObservedLists {
+        ObservedLists {
+            longest: vec![LongestRead::default(); key_count],
+            readers: Vec::new(),
+            recorded: FastSet::default(),
+            divergent: FastMap::default(),
+            agreed_lengths: vec![0; key_count],
+            observed_elements: FastSet::default(),
+            contested_elements: FastSet::default(),
+            versions: vec![Vec::new(); key_count],
+            next_writers: vec![Vec::new(); key_count],
+            unobserved_writers: vec![Vec::new(); key_count],
+        }
+    }
+
+    /// Records a list read by a committed transaction.
+    pub fn record(&mut self, key: u32, list: ListPrefix, reader: u32) {
+        if !self.recorded.insert((key, list)) {
+            return;
+        }
+        self.readers.push((key, list, reader));
+        let longest = &mut self.longest[key as usize];
+        if longest.reader.is_none() || list.length > longest.list.length {
+            *longest = LongestRead { list, reader: Some(reader) };
+        }
+    }
+
+    /// Returns each key's longest list, and all lists that diverge from it.
+    pub fn maximal_lists(&self) -> impl Iterator<Item = (u32, ListPrefix)> + '_ {
+        let longest = self.longest.iter().enumerate().filter(|(_, longest)| longest.reader.is_some());
+        longest.map(|(key, longest)| (key as u32, longest.list)).chain(self.divergent.keys().copied())
+    }
+
+    /// Checks that every list is a prefix of the longest list of its key, and that its elements are valid.
+    pub fn check_prefixes(
+        &mut self,
+        history: &TransactionHistory,
+        owners: &FastMap<(u32, i64), AppendSource>,
+        anomalies: &mut Vec<Anomaly>,
+        budget: &Budget,
+    ) -> Result<(), StopReason> {
+        for (key, longest) in self.longest.iter().enumerate() {
+            let mut seen = FastSet::default();
+            let items = longest.list.items(history);
+            self.agreed_lengths[key] = items.iter().take_while(|&&element| seen.insert(element)).count();
+            self.observed_elements
+                .extend(longest.list.items(history).iter().map(|&element| (key as u32, element)));
+        }
+        for &(key, list, reader) in &self.readers {
+            let longest = &self.longest[key as usize];
+            let (items, longest_items) = (list.items(history), longest.list.items(history));
+            let common_length = items.iter().zip(longest_items).take_while(|(a, b)| a == b).count();
+            budget.tick(1 + common_length as u64)?;
+            if common_length < items.len() {
+                self.divergent.insert((key, list), common_length);
+                self.agreed_lengths[key as usize] = self.agreed_lengths[key as usize].min(common_length);
+                let other = longest.reader.unwrap_or(reader);
+                let rows = [history.unaborted.row[reader as usize], history.unaborted.row[other as usize]];
+                anomalies.push(Anomaly::new(
+                    AnomalyKind::Incompatible,
+                    key,
+                    items[common_length],
+                    list.code,
+                    rows,
+                ));
+            }
+            if common_length < items.len() || list == longest.list {
+                check_list(history, owners, (key, list, reader), anomalies, &mut self.contested_elements);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the ww dependencies and records the writer of each version.
+    pub fn add_write_dependencies(
+        &mut self,
+        history: &TransactionHistory,
+        owners: &FastMap<(u32, i64), AppendSource>,
+        txn_ids: &[u32],
+        inference: &mut Inference,
+        budget: &Budget,
+    ) -> Result<(), StopReason> {
+        let writer = |key: u32, element: i64| match owners.get(&(key, element)) {
+            Some(owner)
+                if !owner.aborted
+                    && !owner.is_ambiguous
+                    && !self.contested_elements.contains(&(key, element)) =>
+            {
+                (txn_ids[owner.transaction as usize], owner.aborted_rival.is_none())
+            }
+            _ => (0, false),
+        };
+        let mut divergent: Vec<_> = self.divergent.keys().copied().collect();
+        divergent.sort_unstable();
+        for (key, list) in divergent {
+            add_write_chain(
+                key,
+                list.items(history).iter().map(|&element| writer(key, element)),
+                inference,
+                0,
+            );
+        }
+        for key in 0..self.longest.len() {
+            let items = self.longest[key].list.items(history);
+            budget.tick(items.len() as u64)?;
+            let writers = items.iter().map(|&element| writer(key as u32, element));
+            add_write_chain(key as u32, writers.clone(), inference, self.agreed_lengths[key]);
+            self.versions[key] = writers.take(self.agreed_lengths[key]).map(|(writer, _)| writer).collect();
+            let mut next: Vec<u32> = self.versions[key].clone();
+            for index in (1..next.len()).rev() {
+                next[index - 1] = if next[index - 1] == 0 { next[index] } else { next[index - 1] };
+            }
+            self.next_writers[key] = next;
+        }
+        self.collect_writers(owners, txn_ids, inference);
+        Ok(())
+    }
+
+    fn collect_writers(
+        &mut self,
+        owners: &FastMap<(u32, i64), AppendSource>,
+        txn_ids: &[u32],
+        inference: &mut Inference,
+    ) {
+        inference.facts.writers = vec![Vec::new(); self.longest.len()];
+        inference.coverage.keys = self.longest.len() as u32;
+        inference.coverage.ambiguous_elements =
+            owners.values().filter(|owner| owner.is_ambiguous).count() as u32;
+        let mut final_appends: Vec<(u32, i64, u32, bool)> = owners
+            .iter()
+            .filter(|(_, owner)| !owner.aborted && owner.is_last && txn_ids[owner.transaction as usize] != 0)
+            .map(|(&(key, element), owner)| {
+                (key, element, txn_ids[owner.transaction as usize], owner.is_ambiguous)
+            })
+            .collect();
+        final_appends.sort_unstable();
+        for (key, element, txn, is_ambiguous) in final_appends {
+            inference.facts.writers[key as usize].push(txn);
+            if !is_ambiguous && !self.observed_elements.contains(&(key, element)) {
+                self.unobserved_writers[key as usize].push(txn);
+            }
+        }
+    }
+
+    /// Returns whether a list lies entirely within the agreed prefix of its key.
+    pub fn is_agreed_prefix(&self, key: u32, list: ListPrefix) -> bool {
+        let divergence = self.divergent.get(&(key, list));
+        divergence.is_none() && list.length as usize <= self.agreed_lengths[key as usize]
+    }
+
+    /// Adds the rw dependency on the writer of the next version, or defers it if the read saw the last
+    /// version.
+    pub fn add_anti_dependency(&self, key: u32, list: ListPrefix, reader: u32, inference: &mut Inference) {
+        let length = list.length as usize;
+        match self.next_writers[key as usize].get(length) {
+            Some(&writer) if writer != 0 => inference.add_rw(key, reader, writer),
+            _ if self.agreed_lengths[key as usize] == self.longest[key as usize].length() => {
+                inference.last_version_reads.push((key, reader));
+            }
+            _ => {}
+        }
+    }
+
+    /// Orders unobserved appends after all observed versions of their key.
+    pub fn add_unobserved_writes(&self, inference: &mut Inference) {
+        let mut readers: Vec<Vec<u32>> = vec![Vec::new(); self.unobserved_writers.len()];
+        let mut last_version_reads = std::mem::take(&mut inference.last_version_reads);
+        last_version_reads.sort_unstable();
+        last_version_reads.dedup();
+        for (key, reader) in last_version_reads {
+            readers[key as usize].push(reader);
+        }
+        for (key, writers) in self.unobserved_writers.iter().enumerate() {
+            if self.agreed_lengths[key] < self.longest[key].length() || writers.is_empty() {
+                inference.coverage.partially_ordered_keys +=
+                    u32::from(self.agreed_lengths[key] < self.longest[key].length());
+                continue;
+            }
+            inference.coverage.partially_ordered_keys += u32::from(writers.len() > 1);
+            let mut writers = writers.clone();
+            writers.sort_unstable();
+            writers.dedup();
+            let last = self.versions[key].iter().rev().copied().find(|&writer| writer != 0).unwrap_or(0);
+            for &writer in &writers {
+                inference.add_inferred_ww(key as u32, last, writer);
+                inference.facts.version_order.extend((last != writer).then_some((key as u32, last, writer)));
+            }
+            add_anti_dependencies(key as u32, &readers[key], &writers, inference);
+        }
+    }
+}
+
+/// Adds rw dependencies from the readers of a version to later writers. Reports a lost update if two
+/// transactions are in both sets.
+pub fn add_anti_dependencies(key: u32, readers: &[u32], writers: &[u32], inference: &mut Inference) {
+    // Both slices are sorted.
+    let (updaters, blind_writers): (Vec<u32>, Vec<u32>) =
+        writers.iter().partition(|&writer| readers.binary_search(writer).is_ok());
+    let pure_readers: Vec<u32> =
+        readers.iter().copied().filter(|reader| updaters.binary_search(reader).is_err()).collect();
+    add_all_pairs(key, readers, &blind_writers, inference);
+    add_all_pairs(key, &pure_readers, &updaters, inference);
+    for pair in updaters.windows(2) {
+        inference.add_rw(key, pair[0], pair[1]);
+        inference.add_rw(key, pair[1], pair[0]);
+    }
+    if let [first, second, ..] = updaters[..] {
+        let rows = [inference.facts.row[first as usize], inference.facts.row[second as usize]];
+        inference.anomalies.push(Anomaly::new(AnomalyKind::LostUpdate, key, 0, 0, rows));
+    }
+}
+
+/// Adds an rw dependency from every reader to every writer, through a hub if that takes fewer edges.
+fn add_all_pairs(key: u32, readers: &[u32], writers: &[u32], inference: &mut Inference) {
+    if readers.len().saturating_mul(writers.len()) <= 2 * (readers.len() + writers.len()) {
+        for &reader in readers {
+            writers.iter().for_each(|&writer| inference.add_rw(key, reader, writer));
+        }
+        return;
+    }
+    let hub = inference.new_hub();
+    let incoming = readers.iter().map(|&source| Dependency { source, target: hub, kind: RW, key });
+    inference.dependencies.extend(incoming);
+    let outgoing = writers.iter().map(|&target| Dependency { source: hub, target, kind: HUB, key });
+    inference.dependencies.extend(outgoing);
+}
+
+/// Adds ww dependencies along a list, given as (writer, whether the element is certainly that writer's).
+///
+/// A dependency is unconditional only between committed transactions with unambiguous elements; the others
+/// hold from read committed up. The first `agreed_length` elements also enter the version order.
+fn add_write_chain(
+    key: u32,
+    writers: impl Iterator<Item = (u32, bool)>,
+    inference: &mut Inference,
+    agreed_length: usize,
+) {
+    let (mut previous, mut last_certain) = (0, 0);
+    for (index, (writer, is_unambiguous)) in writers.enumerate().filter(|(_, (writer, _))| *writer != 0) {
+        let is_certain = is_unambiguous && inference.facts.returned[writer as usize] != i64::MAX;
+        if is_certain {
+            inference.add_ww(key, last_certain, writer);
+        }
+        if writer != previous {
+            inference.facts.version_order.extend((index < agreed_length).then_some((key, previous, writer)));
+            if !is_certain || last_certain != previous {
+                inference.add_inferred_ww(key, previous, writer);
+            }
+        }
+        previous = writer;
+        last_certain = if is_certain { writer } else { last_certain };
+    }
+}
+
+/// Reports the anomalies that a single list shows.
+fn check_list(
+    history: &TransactionHistory,
+    owners: &FastMap<(u32, i64), AppendSource>,
+    (key, list, reader): (u32, ListPrefix, u32),
+    anomalies: &mut Vec<Anomaly>,
+    contested_elements: &mut FastSet<(u32, i64)>,
+) {
+    let row = history.unaborted.row[reader as usize];
+    let mut report =
+        |kind, element, other| anomalies.push(Anomaly::new(kind, key, element, list.code, [row, other]));
+    let mut next_append_index: FastMap<u32, u32> = FastMap::default();
+    let mut seen: FastSet<i64> = FastSet::default();
+    let mut element_set: Option<FastSet<i64>> = None;
+    let mut aborted: Option<(i64, u32)> = None;
+    let items = list.items(history);
+    let is_unambiguous =
+        !items.iter().any(|&element| owners.get(&(key, element)).is_some_and(|owner| owner.is_ambiguous));
+    for &element in items {
+        let Some(owner) = owners.get(&(key, element)) else {
+            report(AnomalyKind::Garbage, element, row);
+            continue;
+        };
+        if owner.is_ambiguous {
+            continue;
+        }
+        if !seen.insert(element) {
+            match owner.aborted_rival {
+                Some(rival) => {
+                    contested_elements.insert((key, element));
+                    report(AnomalyKind::AbortedRead, element, history.aborted.row[rival as usize]);
+                }
+                None => report(AnomalyKind::Duplicate, element, row),
+            }
+            continue;
+        }
+        if owner.aborted {
+            let writer_row = history.aborted.row[owner.transaction as usize];
+            report(AnomalyKind::AbortedRead, element, writer_row);
+            aborted = aborted.or(Some((element, writer_row)));
+            continue;
+        }
+        let writer_row = history.unaborted.row[owner.transaction as usize];
+        let expected = next_append_index.entry(owner.transaction).or_default();
+        if is_unambiguous && *expected != owner.append_index {
+            let element_set = element_set.get_or_insert_with(|| items.iter().copied().collect());
+            let transactions = &history.unaborted;
+            let earlier = transactions
+                .micro_ops(owner.transaction as usize)
+                .filter(|&micro_op| {
+                    transactions.kind[micro_op] == APPEND && transactions.key[micro_op] == key
+                })
+                .take(owner.append_index as usize);
+            let has_earlier_appends = earlier
+                .map(|micro_op| transactions.value[micro_op])
+                .all(|element| element_set.contains(&element));
+            report(
+                if has_earlier_appends { AnomalyKind::Incompatible } else { AnomalyKind::Lost },
+                element,
+                writer_row,
+            );
+        }
+        *expected = owner.append_index + 1;
+        if let Some((_, other)) = aborted.take() {
+            report(AnomalyKind::DirtyUpdate, element, other);
+        }
+    }
+}

@@ -1,0 +1,276 @@
+//! Pruning for ambiguous reads: reads of a value that several transactions wrote to the key.
+//!
+//! Such a read is valid if and only if one of those writers precedes it with no write of another value in
+//! between. Writers of equal values therefore need no order among themselves, and most can be ruled out at
+//! once.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::rc::Rc;
+
+use super::encoding::{Polygraph, StrongLevel, WriteOrder};
+use super::prune::{Precedence, group_writers};
+use super::reachability::Closure;
+use crate::history::isolation::facts::{AmbiguousRead, Facts};
+use crate::history::isolation::weak::{self, BaseOrder};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
+
+/// The possible writers of an ambiguous read under the known order.
+pub struct ReadCandidates<'a> {
+    /// Per session: the last writer of the key that is visible to the read.
+    pub visible_writers: Vec<u32>,
+    /// The possible writers, grouped by session. All others are overwritten before the read or follow it.
+    sources_by_session: Vec<Vec<u32>>,
+    read: &'a AmbiguousRead,
+    value_writers: &'a [u32],
+}
+
+impl<'a> ReadCandidates<'a> {
+    /// `visibility` is the part of `precedence` that a reader is required to see, if any.
+    pub fn new(
+        polygraph: &Polygraph<'a>,
+        precedence: &Precedence,
+        visibility: Option<&Closure>,
+        read: &'a AmbiguousRead,
+    ) -> ReadCandidates<'a> {
+        let value_writers = &polygraph.facts.candidate_writers[read.value as usize][..];
+        let (groups, reach) = (&precedence.groups[read.key as usize], &precedence.reach);
+        let mut candidates = ReadCandidates {
+            visible_writers: Vec::new(),
+            sources_by_session: Vec::new(),
+            read,
+            value_writers,
+        };
+        let start = polygraph.start(read.reader);
+        let is_visible = |&writer: &u32| {
+            visibility.is_some_and(|visibility| visibility.reaches(polygraph.commit(writer), start))
+        };
+        let visible_counts: Vec<usize> =
+            groups.iter().map(|group| group.partition_point(is_visible)).collect();
+        for (group, &visible_count) in groups.iter().zip(&visible_counts) {
+            candidates
+                .visible_writers
+                .extend(group[..visible_count].iter().rev().find(|&&writer| writer != read.reader));
+        }
+        let is_last = |&writer: &u32| {
+            let commit = polygraph.commit(writer);
+            !candidates
+                .visible_writers
+                .iter()
+                .any(|&other| other != writer && reach.reaches(commit, polygraph.commit(other)))
+        };
+        let wrote_value = |writer: &u32| value_writers.binary_search(writer).is_ok();
+        let last = candidates.visible_writers.iter().copied().filter(wrote_value).filter(is_last);
+        candidates.sources_by_session.extend(last.map(|writer| vec![writer]));
+        if candidates.visible_writers.is_empty() && value_writers.first() == Some(&0) {
+            candidates.sources_by_session.push(vec![0]);
+        }
+        for (group, visible_count) in groups.iter().zip(visible_counts) {
+            let rest = &group[visible_count..];
+            let end = rest.partition_point(|&writer| !reach.reaches(start, polygraph.commit(writer)));
+            let sources: Vec<u32> = rest[..end].iter().copied().filter(wrote_value).collect();
+            if !sources.is_empty() {
+                candidates.sources_by_session.push(sources);
+            }
+        }
+        candidates
+    }
+
+    pub fn wrote_other_value(&self, writer: u32) -> bool {
+        writer != self.read.reader && self.value_writers.binary_search(&writer).is_err()
+    }
+
+    /// Returns the possible writers.
+    pub fn sources(&self) -> impl Iterator<Item = u32> {
+        self.sources_by_session.iter().flatten().copied()
+    }
+
+    /// Returns whether every possible writer precedes an event.
+    fn all_precede(&self, polygraph: &Polygraph, reach: &Closure, event: u32) -> bool {
+        self.sources_by_session
+            .iter()
+            .filter_map(|group| group.last())
+            .all(|&last| reach.reaches(polygraph.commit(last), event))
+    }
+}
+
+/// Adds the edges implied by the remaining candidates of each ambiguous read. Returns false if a read has
+/// none left.
+pub fn propagate_reads(
+    polygraph: &mut Polygraph,
+    precedence: &Precedence,
+    previous: Option<&Precedence>,
+    budget: &Budget,
+) -> Result<bool, StopReason> {
+    let reach = &precedence.reach;
+    // Skip a read if reachability has changed neither for its reader nor for any writer of its key.
+    let is_new = |txn: u32| {
+        let events = [polygraph.start(txn), polygraph.commit(txn)];
+        previous.is_none_or(|previous| events.iter().any(|&event| reach.has_changed(&previous.reach, event)))
+    };
+    let is_new: Vec<bool> = (0..polygraph.facts.count as u32).map(is_new).collect();
+    let has_new = |writers: &Vec<u32>| writers.iter().any(|&writer| is_new[writer as usize]);
+    let has_new: Vec<bool> = polygraph.writers.iter().map(has_new).collect();
+    let facts = polygraph.facts;
+    let mut new_edges = Vec::new();
+    let is_new = |read: &&AmbiguousRead| has_new[read.key as usize] || is_new[read.reader as usize];
+    for read in facts.ambiguous_reads.iter().filter(is_new) {
+        budget.check()?;
+        let candidates = ReadCandidates::new(polygraph, precedence, Some(reach), read);
+        let start = polygraph.start(read.reader);
+        let mut sources = candidates.sources();
+        match (sources.next(), sources.next()) {
+            (None, _) => return Ok(false),
+            (Some(writer), None) if writer != 0 => {
+                new_edges.push((polygraph.commit(writer), start));
+                let older = candidates.visible_writers.iter().copied().filter(|&earlier| earlier != writer);
+                let pairs = older.map(|earlier| WriteOrder { key: read.key, earlier, later: writer });
+                new_edges.extend(pairs.map(|pair| polygraph.ww_edge(pair)));
+            }
+            _ => {}
+        }
+        if polygraph.has_antidependencies() {
+            for group in &precedence.groups[read.key as usize] {
+                let is_after =
+                    |&writer: &u32| candidates.all_precede(polygraph, reach, polygraph.commit(writer));
+                let after = &group[group.partition_point(|writer| !is_after(writer))..];
+                let next = after.iter().find(|&&writer| candidates.wrote_other_value(writer));
+                new_edges.extend(next.map(|&writer| (start, polygraph.commit(writer))));
+            }
+        }
+    }
+    new_edges.retain(|&(from, to)| !reach.reaches(from, to));
+    new_edges.into_iter().for_each(|(from, to)| polygraph.add_known_edge(from, to));
+    Ok(true)
+}
+
+/// Counts, per key, the reads that still have several possible writers. Returns (key, count), highest count
+/// first.
+pub fn count_ambiguous_reads(polygraph: &Polygraph, precedence: Option<&Precedence>) -> Vec<(u32, u32)> {
+    let mut counts = vec![0u32; polygraph.writers.len()];
+    let is_ambiguous = |read: &&AmbiguousRead| {
+        precedence.is_none_or(|precedence| {
+            ReadCandidates::new(polygraph, precedence, Some(&precedence.reach), read)
+                .sources()
+                .nth(1)
+                .is_some()
+        })
+    };
+    polygraph
+        .facts
+        .ambiguous_reads
+        .iter()
+        .filter(is_ambiguous)
+        .for_each(|read| counts[read.key as usize] += 1);
+    let mut keys: Vec<(u32, u32)> = (0u32..).zip(counts).filter(|entry| entry.1 > 0).collect();
+    keys.sort_by_key(|entry| Reverse(entry.1));
+    keys
+}
+
+/// Facts in which every ambiguous read with a single possible writer has been resolved.
+pub struct NarrowedFacts {
+    pub facts: Facts,
+    /// Per ambiguous read: its possible writers, the most likely last.
+    pub writers: Vec<Vec<u32>>,
+}
+
+/// Removes the candidate writers that a weak level rules out. Returns `None` if a read has none left.
+pub fn narrow_candidates(
+    facts: &Facts,
+    level: weak::WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<Option<NarrowedFacts>, StopReason> {
+    let without_reads = Facts { reads: Vec::new(), ..facts.clone() };
+    let base_reachability = match (level, base) {
+        (weak::WeakLevel::Atomic, BaseOrder::Sessions | BaseOrder::RealTime) => {
+            compute_precedence(&without_reads, base, budget)?.map(|closure| closure.1.reach)
+        }
+        _ => None,
+    };
+    let mut facts = facts.clone();
+    loop {
+        let Some((polygraph, precedence, _)) = compute_precedence(&facts, base, budget)? else {
+            return Ok(None);
+        };
+        let visibility = if level == weak::WeakLevel::Causal {
+            Some(&precedence.reach)
+        } else {
+            base_reachability.as_ref()
+        };
+        let mut writers: Vec<Vec<u32>> = Vec::with_capacity(facts.ambiguous_reads.len());
+        for read in &facts.ambiguous_reads {
+            budget.check()?;
+            writers.push(ReadCandidates::new(&polygraph, &precedence, visibility, read).sources().collect());
+        }
+        if writers.iter().all(|writers| writers.len() > 1) {
+            let Some(positions) = schedule_positions(&polygraph, &writers) else { return Ok(None) };
+            for (read, writers) in facts.ambiguous_reads.iter().zip(&mut writers) {
+                let limit = positions[read.reader as usize];
+                writers.sort_unstable_by_key(|&writer| {
+                    let position = positions[writer as usize];
+                    if position < limit { (1, position) } else { (0, u32::MAX - position) }
+                });
+            }
+            return Ok(Some(NarrowedFacts { facts, writers }));
+        }
+        if writers.iter().any(Vec::is_empty) {
+            return Ok(None);
+        }
+        facts = facts.with_writers(|index| (writers[index].len() == 1).then(|| writers[index][0]));
+    }
+}
+
+/// Returns each node's position in a topological order in which every ambiguous read follows one of its
+/// candidate writers, or `None` if there is no such order.
+fn schedule_positions(polygraph: &Polygraph, writers: &[Vec<u32>]) -> Option<Vec<u32>> {
+    let priorities = polygraph.estimate_times();
+    let mut successors = vec![Vec::new(); polygraph.node_count];
+    let mut in_degrees = vec![0u32; polygraph.node_count];
+    for link in &polygraph.links {
+        successors[link.from as usize].push(link.to);
+        in_degrees[link.to as usize] += 1;
+    }
+    let mut reads = vec![Vec::new(); polygraph.node_count];
+    for ((read, writers), read_index) in polygraph.facts.ambiguous_reads.iter().zip(writers).zip(0u32..) {
+        in_degrees[read.reader as usize] += 1;
+        writers.iter().for_each(|&writer| reads[writer as usize].push(read_index));
+    }
+    let mut is_written = vec![false; writers.len()];
+    let entry = |node: u32| Reverse((priorities[node as usize], node));
+    let ready = (0..polygraph.node_count as u32).filter(|&node| in_degrees[node as usize] == 0);
+    let mut ready: BinaryHeap<_> = ready.map(entry).collect();
+    let (mut positions, mut scheduled_count) = (vec![0; polygraph.node_count], 0);
+    while let Some(Reverse((_, node))) = ready.pop() {
+        positions[node as usize] = scheduled_count;
+        scheduled_count += 1;
+        let enabled = reads[node as usize].iter().filter(|&&read| !is_written[read as usize]);
+        let enabled: Vec<u32> = enabled.copied().collect();
+        enabled.iter().for_each(|&read| is_written[read as usize] = true);
+        let readers = enabled.iter().map(|&read| polygraph.facts.ambiguous_reads[read as usize].reader);
+        for next in successors[node as usize].iter().copied().chain(readers) {
+            in_degrees[next as usize] -= 1;
+            if in_degrees[next as usize] == 0 {
+                ready.push(entry(next));
+            }
+        }
+    }
+    (scheduled_count as usize == polygraph.node_count).then_some(positions)
+}
+
+/// Computes the order implied by the resolved reads and the base order, with a topological order of it.
+/// Returns `None` if it is cyclic.
+pub fn compute_precedence<'a>(
+    facts: &'a Facts,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<Option<(Polygraph<'a>, Precedence, Vec<u32>)>, StopReason> {
+    let polygraph = Polygraph::new(facts, StrongLevel::ParallelSnapshot, base);
+    let edges: Vec<(u32, u32)> = polygraph.links.iter().map(|link| (link.from, link.to)).collect();
+    let graph = Digraph::new(polygraph.node_count, &edges);
+    let Some(order) = polygraph.likely_order(&graph) else { return Ok(None) };
+    let reach = Closure::new(&polygraph, base, &graph, &order, budget)?;
+    let groups = Rc::new(group_writers(&polygraph, base));
+    Ok(Some((polygraph, Precedence { groups, reach }, order)))
+}

@@ -1,0 +1,178 @@
+//! Incremental cycle detection with a dynamic topological order.
+//!
+//! An edge that contradicts the current order triggers a local reordering (Pearce and Kelly, "A Dynamic
+//! Topological Sort Algorithm for Directed Acyclic Graphs", JEA 2007). Edges are removed in LIFO order, which
+//! keeps the order valid.
+
+use std::collections::VecDeque;
+
+use crate::util::digraph::Digraph;
+use crate::util::hashing::FastSet;
+
+/// The label of a fixed edge, which depends on no literal.
+pub const NO_LITERAL: u32 = u32::MAX;
+
+pub struct DynamicOrder {
+    fixed_successors: Digraph,
+    fixed_predecessors: Digraph,
+    added_successors: Vec<Vec<(u32, u32)>>,
+    added_predecessors: Vec<Vec<(u32, u32)>>,
+    added_edges: Vec<(u32, u32)>,
+    position: Vec<u32>,
+    /// Per node: (epoch of the last search that visited it, parent, literal of the edge from the parent).
+    visits: Vec<(u32, u32, u32)>,
+    epoch: u32,
+    /// The fixed edges of all cycles and paths returned so far.
+    pub used_fixed_edges: FastSet<(u32, u32)>,
+}
+
+impl DynamicOrder {
+    /// Takes the fixed edges and a topological order of them.
+    pub fn new(node_count: usize, edges: &[(u32, u32)], order: &[u32]) -> DynamicOrder {
+        let reversed: Vec<(u32, u32)> = edges.iter().map(|&(from, to)| (to, from)).collect();
+        let mut position = vec![0; node_count];
+        order.iter().zip(0u32..).for_each(|(&node, index)| position[node as usize] = index);
+        DynamicOrder {
+            fixed_successors: Digraph::new(node_count, edges),
+            fixed_predecessors: Digraph::new(node_count, &reversed),
+            added_successors: vec![Vec::new(); node_count],
+            added_predecessors: vec![Vec::new(); node_count],
+            added_edges: Vec::new(),
+            position,
+            visits: vec![(0, 0, 0); node_count],
+            epoch: 0,
+            used_fixed_edges: FastSet::default(),
+        }
+    }
+
+    pub fn position(&self, node: u32) -> u32 {
+        self.position[node as usize]
+    }
+
+    /// Returns the number of removable edges.
+    pub fn added_count(&self) -> usize {
+        self.added_edges.len()
+    }
+
+    /// Removes the most recently added edges until `length` remain.
+    pub fn truncate(&mut self, length: usize) {
+        while self.added_edges.len() > length {
+            if let Some((from, to)) = self.added_edges.pop() {
+                self.added_successors[from as usize].pop();
+                self.added_predecessors[to as usize].pop();
+            }
+        }
+    }
+
+    /// Adds an edge labelled with a literal. If it would close a cycle, returns the other literals of that
+    /// cycle as an error, choosing the cycle with the fewest literals.
+    pub fn add_edge(&mut self, from: u32, to: u32, literal: u32) -> Result<(), Vec<u32>> {
+        if self.position(from) >= self.position(to) {
+            let descendants = self.search_forward(to, from)?;
+            self.reorder(from, to, descendants);
+        }
+        self.added_successors[from as usize].push((to, literal));
+        self.added_predecessors[to as usize].push((from, literal));
+        self.added_edges.push((from, to));
+        Ok(())
+    }
+
+    /// Returns the descendants of `start` up to the position of `end`. If `end` is one of them, returns
+    /// the literals of a path to it as an error. A 0-1 BFS minimises their number.
+    fn search_forward(&mut self, start: u32, end: u32) -> Result<Vec<u32>, Vec<u32>> {
+        let max_position = self.position(end);
+        self.epoch += 1;
+        let mut descendants = Vec::new();
+        let mut queue = VecDeque::from([(start, NO_LITERAL, start)]);
+        while let Some((node, literal, from)) = queue.pop_front() {
+            if self.visits[node as usize].0 == self.epoch {
+                continue;
+            }
+            self.visits[node as usize] = (self.epoch, from, literal);
+            if node == end {
+                return Err(self.collect_path_literals(start, end));
+            }
+            descendants.push(node);
+            for &next in self.fixed_successors.successors(node) {
+                if self.position[next as usize] <= max_position && self.visits[next as usize].0 != self.epoch
+                {
+                    queue.push_front((next, NO_LITERAL, node));
+                }
+            }
+            for &(next, literal) in &self.added_successors[node as usize] {
+                if self.position[next as usize] <= max_position && self.visits[next as usize].0 != self.epoch
+                {
+                    queue.push_back((next, literal, node));
+                }
+            }
+        }
+        Ok(descendants)
+    }
+
+    fn collect_path_literals(&mut self, start: u32, end: u32) -> Vec<u32> {
+        let mut literals = Vec::new();
+        let mut node = end;
+        while node != start {
+            let (_, from, literal) = self.visits[node as usize];
+            if literal == NO_LITERAL {
+                self.used_fixed_edges.insert((from, node));
+            } else {
+                literals.push(literal);
+            }
+            node = from;
+        }
+        literals
+    }
+
+    /// Moves the ancestors of `from` in the affected region ahead of the descendants of `to`.
+    fn reorder(&mut self, from: u32, to: u32, mut descendants: Vec<u32>) {
+        let min_position = self.position(to);
+        self.epoch += 1;
+        let mut ancestors = Vec::new();
+        let mut stack = vec![from];
+        self.visits[from as usize].0 = self.epoch;
+        while let Some(node) = stack.pop() {
+            ancestors.push(node);
+            let added = self.added_predecessors[node as usize].iter().map(|&(before, _)| before);
+            for before in self.fixed_predecessors.successors(node).iter().copied().chain(added) {
+                if self.position[before as usize] >= min_position
+                    && self.visits[before as usize].0 != self.epoch
+                {
+                    self.visits[before as usize].0 = self.epoch;
+                    stack.push(before);
+                }
+            }
+        }
+        ancestors.sort_unstable_by_key(|&node| self.position[node as usize]);
+        descendants.sort_unstable_by_key(|&node| self.position[node as usize]);
+        ancestors.append(&mut descendants);
+        let mut positions: Vec<u32> = ancestors.iter().map(|&node| self.position[node as usize]).collect();
+        positions.sort_unstable();
+        ancestors.iter().zip(positions).for_each(|(&node, position)| self.position[node as usize] = position);
+    }
+
+    /// Returns the literals of a path with as few literals as possible, or `None` if there is no path.
+    pub fn find_path_literals(&mut self, start: u32, end: u32) -> Option<Vec<u32>> {
+        if start == end {
+            return Some(Vec::new());
+        }
+        if self.position(start) > self.position(end) {
+            return None;
+        }
+        self.search_forward(start, end).err()
+    }
+
+    /// Returns all nodes in the current order.
+    pub fn nodes(&self) -> Vec<u32> {
+        let mut nodes = vec![0; self.position.len()];
+        self.position.iter().zip(0u32..).for_each(|(&position, node)| nodes[position as usize] = node);
+        nodes
+    }
+
+    /// Returns the fixed and the added edges.
+    pub fn edges(&self) -> Vec<(u32, u32)> {
+        let fixed = (0..self.position.len() as u32)
+            .flat_map(|node| self.fixed_successors.successors(node).iter().map(move |&next| (node, next)));
+        fixed.chain(self.added_edges.iter().copied()).collect()
+    }
+}

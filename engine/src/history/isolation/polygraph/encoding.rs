@@ -1,0 +1,274 @@
+//! Encodes an isolation level as a polygraph: known edges between events, and a choice of order for each pair
+//! of writers of a key.
+//!
+//! The level holds if and only if some set of choices leaves the graph acyclic. Serializability has one event
+//! per transaction. Snapshot isolation and prefix consistency have a start s and a commit c, with s -> c. The
+//! edges follow Cerone and Gotsman (J. ACM 2018) and Viper's BC-polygraphs (Zhang et al., EuroSys 2023):
+//!
+//!     t1 wr t2, t1 before t2 in the base order      c1 -> s2
+//!     t1 ww t2                                      c1 -> s2, for prefix c1 -> c2
+//!     t1 rw t2                                      s1 -> c2
+//!
+//! Parallel snapshot isolation has one event per transaction and no rw edges. Instead, no path may lead from
+//! the target of an rw dependency back to its source.
+
+use crate::history::isolation::facts::Facts;
+use crate::history::isolation::weak::BaseOrder;
+use crate::history::isolation::weak::emit_base_edges;
+use crate::util::digraph::Digraph;
+
+/// An isolation level that depends on the version order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StrongLevel {
+    Prefix,
+    ParallelSnapshot,
+    Snapshot,
+    Serializable,
+}
+
+/// An edge between events.
+#[derive(Clone, Copy, Debug)]
+pub struct Link {
+    pub from: u32,
+    pub to: u32,
+    /// The decision that implies it, or `NO_DECISION` if it is given.
+    pub decision: u32,
+}
+
+pub const NO_DECISION: u32 = u32::MAX;
+
+/// An ordered pair of writers of a key.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct WriteOrder {
+    pub key: u32,
+    pub earlier: u32,
+    pub later: u32,
+}
+
+impl WriteOrder {
+    pub fn reversed(self) -> WriteOrder {
+        WriteOrder { key: self.key, earlier: self.later, later: self.earlier }
+    }
+}
+
+/// The reason why the opposite write order is impossible.
+#[derive(Clone, Copy, Debug)]
+pub enum DecisionReason {
+    /// The order is an input, or one writer is the initial transaction.
+    Given,
+    /// The opposite ww edge would close a cycle.
+    WriteCycle,
+    /// The rw edge from this reader of the later version would close a cycle.
+    ReadCycle(u32),
+}
+
+/// A forced write order.
+#[derive(Clone, Copy, Debug)]
+pub struct Decision {
+    pub write_order: WriteOrder,
+    pub reason: DecisionReason,
+    /// The number of links when the decision was made.
+    pub link_count: u32,
+}
+
+/// The encoding of a history for one level and base order.
+pub struct Polygraph<'a> {
+    pub facts: &'a Facts,
+    pub level: StrongLevel,
+    pub node_count: usize,
+    pub links: Vec<Link>,
+    pub decisions: Vec<Decision>,
+    /// Per key: its writers in ascending order, starting with the initial transaction.
+    pub writers: Vec<Vec<u32>>,
+    /// Per key: the id of its first version. Versions are numbered in the order of `writers`.
+    first_versions: Vec<u32>,
+    /// Per version: its offset in `readers`.
+    reader_offsets: Vec<u32>,
+    readers: Vec<u32>,
+}
+
+impl<'a> Polygraph<'a> {
+    pub fn new(facts: &'a Facts, level: StrongLevel, base: BaseOrder) -> Polygraph<'a> {
+        let mut first_versions = Vec::with_capacity(facts.writers.len());
+        let mut version_count = 0;
+        let writers: Vec<Vec<u32>> = facts
+            .writers
+            .iter()
+            .map(|writers| {
+                let mut sorted = Vec::with_capacity(writers.len() + 1);
+                sorted.push(0);
+                sorted.extend_from_slice(writers);
+                sorted.sort_unstable();
+                first_versions.push(version_count);
+                version_count += sorted.len() as u32;
+                sorted
+            })
+            .collect();
+        let mut polygraph = Polygraph {
+            facts,
+            level,
+            node_count: 0,
+            links: Vec::with_capacity(4 * facts.reads.len()),
+            decisions: Vec::new(),
+            writers,
+            first_versions,
+            reader_offsets: vec![0; version_count as usize + 1],
+            readers: vec![0; facts.reads.len()],
+        };
+        polygraph.index_readers();
+        polygraph.add_initial_edges(base);
+        polygraph
+    }
+
+    fn index_readers(&mut self) {
+        let versions: Vec<u32> = self
+            .facts
+            .reads
+            .iter()
+            .map(|read| self.find_version(read.key, read.writer).unwrap_or(0))
+            .collect();
+        for &version in &versions {
+            self.reader_offsets[version as usize + 1] += 1;
+        }
+        for index in 1..self.reader_offsets.len() {
+            self.reader_offsets[index] += self.reader_offsets[index - 1];
+        }
+        let mut next = self.reader_offsets.clone();
+        for (read, &version) in self.facts.reads.iter().zip(&versions) {
+            self.readers[next[version as usize] as usize] = read.reader;
+            next[version as usize] += 1;
+        }
+    }
+
+    fn find_version(&self, key: u32, writer: u32) -> Option<u32> {
+        let position = self.writers[key as usize].binary_search(&writer).ok()?;
+        Some(self.first_versions[key as usize] + position as u32)
+    }
+
+    /// Returns the readers of the version that `writer` installed for `key`.
+    pub fn readers(&self, key: u32, writer: u32) -> &[u32] {
+        self.find_version(key, writer).map_or(&[], |version| {
+            &self.readers[self.reader_offsets[version as usize] as usize
+                ..self.reader_offsets[version as usize + 1] as usize]
+        })
+    }
+
+    fn events_per_transaction(&self) -> u32 {
+        if matches!(self.level, StrongLevel::Serializable | StrongLevel::ParallelSnapshot) { 1 } else { 2 }
+    }
+
+    pub fn start(&self, txn: u32) -> u32 {
+        txn * self.events_per_transaction()
+    }
+
+    pub fn commit(&self, txn: u32) -> u32 {
+        txn * self.events_per_transaction() + self.events_per_transaction() - 1
+    }
+
+    /// Returns the transaction of an event, or `None` for a real-time node.
+    pub fn transaction(&self, node: u32) -> Option<u32> {
+        let txn = node / self.events_per_transaction();
+        ((txn as usize) < self.facts.count).then_some(txn)
+    }
+
+    /// Returns a topological order close to the actual execution order.
+    pub fn likely_order(&self, graph: &Digraph) -> Option<Vec<u32>> {
+        graph.topological_order_by(&self.estimate_times())
+    }
+
+    /// Estimates when each node happened: by invocation order or, without real time, by relative position in
+    /// its session.
+    pub fn estimate_times(&self) -> Vec<i64> {
+        let mut times: Vec<i64> = (0..self.facts.count as i64).collect();
+        if !self.facts.has_real_time {
+            for session in &self.facts.sessions {
+                for (&txn, index) in session.iter().zip(0i64..) {
+                    times[txn as usize] = (index << 32) / session.len() as i64;
+                }
+            }
+        }
+        let time_of = |node| self.transaction(node).map_or(0, |txn| times[txn as usize]);
+        (0..self.node_count as u32).map(time_of).collect()
+    }
+
+    pub fn ww_edge(&self, pair: WriteOrder) -> (u32, u32) {
+        let to =
+            if self.level == StrongLevel::Prefix { self.commit(pair.later) } else { self.start(pair.later) };
+        (self.commit(pair.earlier), to)
+    }
+
+    /// Returns the edge from a reader of an earlier version to a later writer.
+    pub fn rw_edge(&self, reader: u32, later: u32) -> (u32, u32) {
+        (self.start(reader), self.commit(later))
+    }
+
+    pub fn has_antidependencies(&self) -> bool {
+        self.level != StrongLevel::ParallelSnapshot
+    }
+
+    /// Adds an edge that depends on no decision.
+    pub fn add_known_edge(&mut self, from: u32, to: u32) {
+        self.links.push(Link { from, to, decision: NO_DECISION });
+    }
+
+    fn add_initial_edges(&mut self, base: BaseOrder) {
+        let count = self.facts.count as u32;
+        let has_start_events = self.events_per_transaction() == 2;
+        let mut edges = Vec::new();
+        let base_node_count =
+            emit_base_edges(self.facts, base, &mut |before: u32, after: u32, _| edges.push((before, after)));
+        let shift = count * (self.events_per_transaction() - 1);
+        self.node_count = base_node_count + shift as usize;
+        for (before, after) in edges {
+            let from = if before < count { self.commit(before) } else { before + shift };
+            let to = if after < count { self.start(after) } else { after + shift };
+            self.add_known_edge(from, to);
+        }
+        for txn in 0..count {
+            if has_start_events {
+                self.add_known_edge(self.start(txn), self.commit(txn));
+            }
+        }
+        for session in self.facts.sessions.iter() {
+            let heads = if base == BaseOrder::None { &session[..] } else { &session[..1] };
+            heads.iter().for_each(|&head| self.add_known_edge(self.commit(0), self.start(head)));
+        }
+        for read in self.facts.reads.iter().filter(|read| read.writer != 0) {
+            self.add_known_edge(self.commit(read.writer), self.start(read.reader));
+        }
+        for &(key, earlier, later) in self.facts.version_order.iter().filter(|edge| edge.1 != 0) {
+            self.decide(WriteOrder { key, earlier, later }, DecisionReason::Given, |_, _| false);
+        }
+    }
+
+    /// Returns whether the order of two writers matters: if the level forbids them to overlap, or either has
+    /// a known reader.
+    pub fn needs_ordering(&self, pair: WriteOrder) -> bool {
+        matches!(self.level, StrongLevel::Snapshot | StrongLevel::ParallelSnapshot)
+            || !self.readers(pair.key, pair.earlier).is_empty()
+            || !self.readers(pair.key, pair.later).is_empty()
+    }
+
+    /// Fixes a write order and adds the edges that it implies, except those for which `is_known` holds.
+    pub fn decide(&mut self, pair: WriteOrder, reason: DecisionReason, is_known: impl Fn(u32, u32) -> bool) {
+        let decision = self.decisions.len() as u32;
+        let link_count = self.links.len() as u32;
+        let (from, to) = self.ww_edge(pair);
+        let mut added = Vec::new();
+        if pair.earlier != 0 && !is_known(from, to) {
+            added.push((from, to));
+        }
+        if self.has_antidependencies() {
+            for &reader in self.readers(pair.key, pair.earlier) {
+                let (from, to) = self.rw_edge(reader, pair.later);
+                if reader != pair.later && !is_known(from, to) {
+                    added.push((from, to));
+                }
+            }
+        }
+        if !added.is_empty() {
+            self.decisions.push(Decision { write_order: pair, reason, link_count });
+            self.links.extend(added.into_iter().map(|(from, to)| Link { from, to, decision }));
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Explains a cycle: its edges and, for each derived edge, the cycle that the opposite write order would
+//! close. PolySI (VLDB 2023) calls this restoring the counterexample.
+
+use super::encoding::{DecisionReason, NO_DECISION, Polygraph, WriteOrder};
+use crate::history::isolation::weak::{BaseOrder, EdgeReason, emit_base_edges};
+use crate::util::hashing::FastMap;
+
+/// A dependency between two transactions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Edge {
+    pub source: u32,
+    pub target: u32,
+    pub kind: EdgeKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EdgeKind {
+    Session,
+    RealTime,
+    WriteRead {
+        key: u32,
+    },
+    WriteWrite {
+        key: u32,
+    },
+    /// The target overwrote a version that the source read.
+    ReadWrite {
+        key: u32,
+    },
+}
+
+/// An order of two writers, and the cycle that the opposite order would close.
+#[derive(Clone, Debug)]
+pub struct Lemma {
+    pub write_order: WriteOrder,
+    pub cycle: Vec<Edge>,
+}
+
+/// An adjacency index over the links of a polygraph.
+pub struct Explainer<'a, 'b> {
+    polygraph: &'a Polygraph<'b>,
+    /// Per node: its outgoing links, in insertion order.
+    outgoing: Vec<Vec<u32>>,
+    base_edge_kinds: FastMap<(u32, u32), EdgeKind>,
+}
+
+impl<'a, 'b> Explainer<'a, 'b> {
+    pub fn new(polygraph: &'a Polygraph<'b>, base: BaseOrder) -> Explainer<'a, 'b> {
+        let mut outgoing = vec![Vec::new(); polygraph.node_count];
+        for (link, link_id) in polygraph.links.iter().zip(0u32..) {
+            outgoing[link.from as usize].push(link_id);
+        }
+        let mut base_edge_kinds = FastMap::default();
+        emit_base_edges(polygraph.facts, base, &mut |before: u32, after: u32, reason| {
+            base_edge_kinds.insert(
+                (before, after),
+                if reason == EdgeReason::Session { EdgeKind::Session } else { EdgeKind::RealTime },
+            );
+        });
+        Explainer { polygraph, outgoing, base_edge_kinds }
+    }
+
+    /// Returns the links between consecutive nodes of a cycle or path.
+    pub fn links_along(&self, nodes: &[u32], is_cycle: bool) -> Vec<u32> {
+        let pairs = nodes.windows(2).map(|pair| (pair[0], pair[1]));
+        let closing_pair =
+            nodes.last().zip(nodes.first()).filter(|_| is_cycle).map(|(&from, &to)| (from, to));
+        pairs.chain(closing_pair).filter_map(|(from, to)| self.find_link(from, to)).collect()
+    }
+
+    fn find_link(&self, from: u32, to: u32) -> Option<u32> {
+        let links = self.outgoing[from as usize].iter().copied();
+        links.into_iter().find(|&link| self.polygraph.links[link as usize].to == to)
+    }
+
+    /// Returns the decisions on which the links transitively depend, each with the path and closing edge that
+    /// refute its opposite.
+    pub fn collect_lemmas(&self, links: &[u32]) -> Vec<(u32, Vec<u32>, Option<Edge>)> {
+        let mut seen = vec![false; self.polygraph.decisions.len()];
+        let mut worklist: Vec<u32> = self.decisions_of(links);
+        let mut lemmas = Vec::new();
+        while let Some(decision) = worklist.pop() {
+            if std::mem::replace(&mut seen[decision as usize], true) {
+                continue;
+            }
+            if let Some((path, closing)) = self.refute_opposite(decision) {
+                worklist.extend(self.decisions_of(&path));
+                lemmas.push((decision, path, Some(closing)));
+            } else {
+                lemmas.push((decision, Vec::new(), None));
+            }
+        }
+        lemmas.sort_unstable_by_key(|lemma| lemma.0);
+        lemmas
+    }
+
+    fn decisions_of(&self, links: &[u32]) -> Vec<u32> {
+        let decision_of = |&link: &u32| self.polygraph.links[link as usize].decision;
+        links.iter().map(decision_of).filter(|&decision| decision != NO_DECISION).collect()
+    }
+
+    /// Returns the path and the closing edge of the cycle that the opposite of a decision would create.
+    fn refute_opposite(&self, decision: u32) -> Option<(Vec<u32>, Edge)> {
+        let record = self.polygraph.decisions[decision as usize];
+        let WriteOrder { key, earlier, later } = record.write_order;
+        let (edge, closing) = match record.reason {
+            DecisionReason::Given => return None,
+            DecisionReason::WriteCycle => (
+                self.polygraph.ww_edge(record.write_order.reversed()),
+                Edge { source: later, target: earlier, kind: EdgeKind::WriteWrite { key } },
+            ),
+            DecisionReason::ReadCycle(reader) => (
+                self.polygraph.rw_edge(reader, earlier),
+                Edge { source: reader, target: earlier, kind: EdgeKind::ReadWrite { key } },
+            ),
+        };
+        Some((self.find_path(edge.1, edge.0, record.link_count), closing))
+    }
+
+    /// Returns a shortest path that uses only the first `link_count` links.
+    fn find_path(&self, from: u32, to: u32, link_count: u32) -> Vec<u32> {
+        let mut parent_links: FastMap<u32, u32> = FastMap::default();
+        let mut queue = vec![from];
+        let mut head = 0;
+        while head < queue.len() && !(parent_links.contains_key(&to) || from == to) {
+            for &link in self.outgoing[queue[head] as usize].iter().take_while(|&&link| link < link_count) {
+                let next = self.polygraph.links[link as usize].to;
+                if next != from && !parent_links.contains_key(&next) {
+                    parent_links.insert(next, link);
+                    queue.push(next);
+                }
+            }
+            head += 1;
+        }
+        let mut path = Vec::new();
+        let mut node = to;
+        while let Some(&link) = parent_links.get(&node).filter(|_| node != from) {
+            path.push(link);
+            node = self.polygraph.links[link as usize].from;
+        }
+        path.reverse();
+        path
+    }
+
+    /// Returns the transactions that the links and their decisions mention.
+    pub fn transactions_of(&self, links: &[u32]) -> Vec<u32> {
+        let ends = links.iter().flat_map(|&link| {
+            let link = self.polygraph.links[link as usize];
+            let write_order =
+                self.polygraph.decisions.get(link.decision as usize).map(|decision| decision.write_order);
+            let writers = write_order.map(|pair| [pair.earlier, pair.later]);
+            [link.from, link.to]
+                .into_iter()
+                .filter_map(|node| self.polygraph.transaction(node))
+                .chain(writers.into_iter().flatten())
+        });
+        ends.filter(|&txn| txn != 0).collect()
+    }
+
+    /// Converts links to edges between transactions, skipping start-to-commit links and real-time nodes.
+    pub fn to_edges(&self, links: &[u32]) -> Vec<Edge> {
+        let mut edges = Vec::new();
+        let mut pending_source = None;
+        let start = links
+            .iter()
+            .position(|&link| self.polygraph.transaction(self.polygraph.links[link as usize].from).is_some());
+        for index in 0..links.len() {
+            let link = self.polygraph.links[links[(index + start.unwrap_or(0)) % links.len()] as usize];
+            let (from, to) = (self.polygraph.transaction(link.from), self.polygraph.transaction(link.to));
+            match (from, to) {
+                (Some(source), Some(target)) if source != target => {
+                    edges.push(Edge { source, target, kind: self.edge_kind(link.decision, source, target) });
+                }
+                (Some(source), None) => pending_source = Some(source),
+                (None, Some(target)) => {
+                    let source = pending_source.take().unwrap_or(target);
+                    edges.push(Edge { source, target, kind: EdgeKind::RealTime });
+                }
+                _ => {}
+            }
+        }
+        edges
+    }
+
+    fn edge_kind(&self, decision: u32, source: u32, target: u32) -> EdgeKind {
+        if let Some(record) = self.polygraph.decisions.get(decision as usize) {
+            let key = record.write_order.key;
+            let is_write = record.write_order.earlier == source;
+            return if is_write { EdgeKind::WriteWrite { key } } else { EdgeKind::ReadWrite { key } };
+        }
+        let facts = self.polygraph.facts;
+        let start = facts.reads.partition_point(|read| read.reader < target);
+        let mut reads = facts.reads[start..].iter().take_while(|read| read.reader == target);
+        match reads.find(|read| read.writer == source) {
+            Some(read) => EdgeKind::WriteRead { key: read.key },
+            None => self.base_edge_kinds.get(&(source, target)).copied().unwrap_or(EdgeKind::Session),
+        }
+    }
+}

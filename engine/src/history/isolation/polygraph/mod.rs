@@ -1,0 +1,196 @@
+//! Polygraph checker (Papadimitriou 1979) for prefix consistency, parallel snapshot isolation, snapshot
+//! isolation and serializability when the version order is unknown.
+
+mod ambiguous_reads;
+mod certificate;
+mod dynamic_order;
+mod encoding;
+mod explain;
+mod lazy_clauses;
+mod proof;
+mod prune;
+mod reachability;
+mod solver;
+
+use ambiguous_reads::count_ambiguous_reads;
+pub use ambiguous_reads::{NarrowedFacts, ReadCandidates, compute_precedence, narrow_candidates};
+pub use encoding::{StrongLevel, WriteOrder};
+pub use explain::{Edge, EdgeKind};
+pub use proof::{Proof, ProofCase};
+
+use super::facts::Facts;
+use super::minimal_core::{minimize_core, split_by_writer};
+use super::weak::{self, BaseOrder};
+use crate::util::budget::{Budget, StopReason};
+use encoding::Polygraph;
+use explain::Explainer;
+use proof::{LevelQuery, core_of_cycle, core_of_links};
+use prune::{Precedence, PruneResult, prune};
+use solver::{SolverResult, solve};
+
+pub enum PolygraphVerdict {
+    Holds,
+    /// Contains a set of transactions that violates the level on its own.
+    Violated(Vec<u32>),
+    /// The budget ran out. `open_pairs` writer pairs were left to the solver.
+    Stopped {
+        stop: StopReason,
+        open_pairs: usize,
+        conflicts: u64,
+        /// (key, number of reads with several possible writers), in descending order of that number.
+        ambiguous_keys: Vec<(u32, u32)>,
+    },
+    /// The result failed validation, which indicates a bug in the checker.
+    InternalError,
+}
+
+#[derive(Default, Clone, Copy, Debug)]
+pub struct Statistics {
+    /// The number of write orders decided by pruning.
+    pub decisions: usize,
+    /// The number of writer pairs left to the solver.
+    pub open_pairs: usize,
+}
+
+/// Checks a level.
+///
+/// First tries a stronger condition where that is cheaper: session order allows chain-based reachability, and
+/// snapshot isolation has no path constraints. If the stronger condition holds, so does the requested one. A
+/// violation with sessions carries over if its proof uses no session edge.
+pub fn check(
+    facts: &Facts,
+    level: StrongLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> (PolygraphVerdict, Statistics) {
+    if base == BaseOrder::None {
+        match check(facts, level, BaseOrder::Sessions, budget) {
+            (PolygraphVerdict::Holds, statistics) => return (PolygraphVerdict::Holds, statistics),
+            (PolygraphVerdict::Violated(core), statistics) if facts.ambiguous_reads.is_empty() => {
+                let proof = LevelQuery { facts, level, base: BaseOrder::Sessions }.build_proof(core, budget);
+                if !proof.cases.is_empty() && !proof.cases.iter().any(ProofCase::uses_base_order) {
+                    return (PolygraphVerdict::Violated(proof.core), statistics);
+                }
+            }
+            _ => {}
+        }
+    } else if level == StrongLevel::ParallelSnapshot {
+        if let (PolygraphVerdict::Holds, statistics) =
+            prune_and_solve(facts, StrongLevel::Snapshot, base, budget)
+        {
+            return (PolygraphVerdict::Holds, statistics);
+        }
+    }
+    prune_and_solve(facts, level, base, budget)
+}
+
+/// Builds a proof from a set of transactions that violates the level.
+///
+/// If a weaker level is also violated, its witness may give a smaller proof.
+pub fn prove(facts: &Facts, level: StrongLevel, base: BaseOrder, core: Vec<u32>, budget: &Budget) -> Proof {
+    if !facts.ambiguous_reads.is_empty() {
+        return prove_by_writers(facts, level, base, budget);
+    }
+    let query = LevelQuery { facts, level, base };
+    let proof = query.build_proof(core, budget);
+    let weaker_level =
+        if base == BaseOrder::None { weak::WeakLevel::Atomic } else { weak::WeakLevel::Causal };
+    if let Ok(Some((cycle, _))) = weak::check(facts, weaker_level, base, budget) {
+        let alternative = query.build_proof(weak::cycle_transactions(&cycle), budget);
+        let is_better = alternative.core.len() < proof.core.len();
+        if !alternative.cases.is_empty() && (proof.cases.is_empty() || is_better) {
+            return alternative;
+        }
+    }
+    proof
+}
+
+/// Builds a proof for a history with ambiguous reads, by case analysis on their writers.
+fn prove_by_writers(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> Proof {
+    let reduced = minimize_core(facts, base, true, budget, |facts| {
+        LevelQuery { facts, level, base }.is_violated(budget)
+    });
+    let prove = |facts: &Facts| {
+        let query = LevelQuery { facts, level, base };
+        if query.is_violated(budget)? { query.enumerate_cases(budget).map(Some) } else { Ok(None) }
+    };
+    let mut cases = Vec::new();
+    for (sources, order_cases) in split_by_writer(&reduced.facts, &prove).ok().flatten().unwrap_or_default() {
+        cases.extend(order_cases.into_iter().map(|case| ProofCase { sources: sources.clone(), ..case }));
+    }
+    cases.iter_mut().for_each(|case| case.renumber(&reduced.original_ids));
+    let core = reduced.original_ids[1..].to_vec();
+    Proof { core, cases, is_minimal: reduced.is_minimal, excluded_writers: reduced.excluded_writers }
+}
+
+fn prune_and_solve(
+    facts: &Facts,
+    level: StrongLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> (PolygraphVerdict, Statistics) {
+    let mut polygraph = Polygraph::new(facts, level, base);
+    let pruned = prune(&mut polygraph, base, budget);
+    let mut statistics = Statistics { decisions: polygraph.decisions.len(), open_pairs: 0 };
+    let verdict = match pruned {
+        Err(stop) => PolygraphVerdict::Stopped {
+            stop,
+            open_pairs: 0,
+            conflicts: 0,
+            ambiguous_keys: count_ambiguous_reads(&polygraph, None),
+        },
+        Ok(PruneResult::Cycle(_) | PruneResult::UnsatisfiableRead) if !facts.ambiguous_reads.is_empty() => {
+            PolygraphVerdict::Violated(all_transactions(facts))
+        }
+        Ok(PruneResult::UnsatisfiableRead) => PolygraphVerdict::InternalError,
+        Ok(PruneResult::Cycle(nodes)) => PolygraphVerdict::Violated(core_of_cycle(&polygraph, base, &nodes)),
+        Ok(PruneResult::Open { pairs, order, precedence }) => {
+            statistics.open_pairs = pairs.len();
+            solve_and_validate(&polygraph, base, &pairs, &order, &precedence, budget)
+        }
+    };
+    (verdict, statistics)
+}
+
+fn all_transactions(facts: &Facts) -> Vec<u32> {
+    (1..facts.count as u32).collect()
+}
+
+fn solve_and_validate(
+    polygraph: &Polygraph,
+    base: BaseOrder,
+    pairs: &[WriteOrder],
+    order: &[u32],
+    precedence: &Precedence,
+    budget: &Budget,
+) -> PolygraphVerdict {
+    match solve(polygraph, base, pairs, order, precedence, budget) {
+        SolverResult::Holds { order } => match certificate::replay(polygraph, &order) {
+            Some(mismatches) if mismatches.is_empty() => PolygraphVerdict::Holds,
+            _ => PolygraphVerdict::InternalError,
+        },
+        SolverResult::Violated { .. } if !polygraph.facts.ambiguous_reads.is_empty() => {
+            PolygraphVerdict::Violated(all_transactions(polygraph.facts))
+        }
+        SolverResult::Stopped { stop, conflicts, open_pairs } => PolygraphVerdict::Stopped {
+            stop,
+            open_pairs,
+            conflicts,
+            ambiguous_keys: count_ambiguous_reads(polygraph, Some(precedence)),
+        },
+        SolverResult::Violated { pairs, fixed_edges } => {
+            let explainer = Explainer::new(polygraph, base);
+            let links: Vec<u32> = fixed_edges
+                .iter()
+                .flat_map(|&(from, to)| explainer.links_along(&[from, to], false))
+                .collect();
+            let mut core = core_of_links(&explainer, polygraph, &links);
+            for pair in pairs {
+                core.extend([pair.earlier, pair.later]);
+                core.extend(polygraph.readers(pair.key, pair.earlier));
+                core.extend(polygraph.readers(pair.key, pair.later));
+            }
+            PolygraphVerdict::Violated(core)
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! Proofs of violations: a minimal core of transactions, and a case analysis that ends in cycles.
+
+use super::encoding::{DecisionReason, Polygraph, StrongLevel, WriteOrder};
+use super::explain::{Edge, EdgeKind, Explainer, Lemma};
+use super::prune::{PruneResult, prune};
+use super::{PolygraphVerdict, prune_and_solve};
+use crate::history::isolation::facts::{Facts, Read};
+use crate::history::isolation::minimal_core::ExcludedWriters;
+use crate::history::isolation::subset::restrict;
+use crate::history::isolation::weak::BaseOrder;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::minimization::minimize_by_chunks;
+
+/// One case of a proof: its assumptions and lemmas imply a cycle.
+#[derive(Clone, Debug)]
+pub struct ProofCase {
+    /// The assumed writer of each ambiguous read.
+    pub sources: Vec<Read>,
+    pub assumptions: Vec<WriteOrder>,
+    pub lemmas: Vec<Lemma>,
+    pub cycle: Vec<Edge>,
+}
+
+/// A proof that a level is violated.
+#[derive(Clone, Debug, Default)]
+pub struct Proof {
+    /// Transactions that violate the level on their own.
+    pub core: Vec<u32>,
+    /// Cases that cover every order of the writers involved. Empty if the budget ran out.
+    pub cases: Vec<ProofCase>,
+    /// Whether every transaction of the core is needed.
+    pub is_minimal: bool,
+    pub excluded_writers: Vec<ExcludedWriters>,
+}
+
+/// A history with the level and base order to check it against.
+#[derive(Clone, Copy)]
+pub struct LevelQuery<'a> {
+    pub facts: &'a Facts,
+    pub level: StrongLevel,
+    pub base: BaseOrder,
+}
+
+impl LevelQuery<'_> {
+    fn is_violated_by(&self, kept: &[u32], budget: &Budget) -> Result<bool, StopReason> {
+        LevelQuery { facts: &restrict(self.facts, kept), ..*self }.is_violated(budget)
+    }
+
+    pub fn is_violated(&self, budget: &Budget) -> Result<bool, StopReason> {
+        match prune_and_solve(self.facts, self.level, self.base, budget).0 {
+            PolygraphVerdict::Violated(_) => Ok(true),
+            PolygraphVerdict::Stopped { stop, .. } => Err(stop),
+            PolygraphVerdict::Holds | PolygraphVerdict::InternalError => Ok(false),
+        }
+    }
+
+    /// Builds a proof from transactions that are known to violate the level.
+    pub fn build_proof(&self, mut core: Vec<u32>, budget: &Budget) -> Proof {
+        core.sort_unstable();
+        core.dedup();
+        core.retain(|&txn| txn != 0);
+        if !matches!(self.is_violated_by(&core, budget), Ok(true)) {
+            return Proof { core, ..Proof::default() };
+        }
+        let is_minimal = self.shrink_core(&mut core, budget).is_ok();
+        let facts = restrict(self.facts, &core);
+        let mut cases = LevelQuery { facts: &facts, ..*self }.enumerate_cases(budget).unwrap_or_default();
+        let mut original_ids = core.clone();
+        original_ids.insert(0, 0);
+        cases.iter_mut().for_each(|case| case.renumber(&original_ids));
+        Proof { core, cases, is_minimal, excluded_writers: Vec::new() }
+    }
+
+    /// Returns cases that cover all write orders.
+    pub fn enumerate_cases(&self, budget: &Budget) -> Result<Vec<ProofCase>, StopReason> {
+        let mut cases = Vec::new();
+        self.split(&mut Vec::new(), budget, &mut cases)?;
+        Ok(cases)
+    }
+
+    /// Minimises the core. If more than six transactions remain, also tries the reverse order and keeps the
+    /// smaller result.
+    fn shrink_core(&self, core: &mut Vec<u32>, budget: &Budget) -> Result<(), StopReason> {
+        let mut reversed: Vec<u32> = core.iter().rev().copied().collect();
+        minimize_by_chunks(core, |kept| self.is_violated_by(kept, budget))?;
+        let has_alternative = core.len() > 6
+            && minimize_by_chunks(&mut reversed, |kept| self.is_violated_by(kept, budget)).is_ok();
+        if has_alternative && reversed.len() < core.len() {
+            *core = reversed;
+        }
+        core.sort_unstable();
+        Ok(())
+    }
+
+    /// Branches on undecided writer pairs until every branch has a cycle.
+    fn split(
+        &self,
+        assumptions: &mut Vec<WriteOrder>,
+        budget: &Budget,
+        cases: &mut Vec<ProofCase>,
+    ) -> Result<(), StopReason> {
+        let mut polygraph = Polygraph::new(self.facts, self.level, self.base);
+        for &write_order in assumptions.iter() {
+            polygraph.decide(write_order, DecisionReason::Given, |_, _| false);
+        }
+        match prune(&mut polygraph, self.base, budget)? {
+            PruneResult::Cycle(nodes) => {
+                cases.push(build_case(&polygraph, self.base, &nodes, assumptions.clone()));
+                Ok(())
+            }
+            PruneResult::UnsatisfiableRead => Ok(()),
+            PruneResult::Open { pairs, .. } => {
+                let Some(&pair) = pairs.first() else { return Ok(()) };
+                for write_order in [pair, pair.reversed()] {
+                    assumptions.push(write_order);
+                    self.split(assumptions, budget, cases)?;
+                    assumptions.pop();
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+fn build_case(
+    polygraph: &Polygraph,
+    base: BaseOrder,
+    nodes: &[u32],
+    assumptions: Vec<WriteOrder>,
+) -> ProofCase {
+    let explainer = Explainer::new(polygraph, base);
+    let links = explainer.links_along(nodes, true);
+    let lemmas = explainer.collect_lemmas(&links);
+    let cycle_of = |path: &[u32], closing: Edge| {
+        let mut cycle = explainer.to_edges(path);
+        cycle.push(closing);
+        cycle
+    };
+    let lemmas = lemmas.into_iter().filter_map(|(decision, path, closing)| {
+        let write_order = polygraph.decisions[decision as usize].write_order;
+        Some(Lemma { write_order, cycle: cycle_of(&path, closing?) })
+    });
+    let mut lemmas: Vec<Lemma> = lemmas.collect();
+    // No version precedes the initial one, so a lemma that derives this already ends the proof.
+    let cycle = match lemmas.iter().position(|lemma| lemma.write_order.later == 0) {
+        Some(index) => lemmas.drain(index..).next().map(|last| last.cycle).unwrap_or_default(),
+        None => explainer.to_edges(&links),
+    };
+    ProofCase { sources: Vec::new(), assumptions, lemmas, cycle }
+}
+
+impl ProofCase {
+    pub fn renumber(&mut self, ids: &[u32]) {
+        let renumber_edges = |cycle: &mut Vec<Edge>| {
+            for edge in cycle {
+                (edge.source, edge.target) = (ids[edge.source as usize], ids[edge.target as usize]);
+            }
+        };
+        let renumber_pair = |pair: &mut WriteOrder| {
+            pair.earlier = ids[pair.earlier as usize];
+            pair.later = ids[pair.later as usize];
+        };
+        self.sources.iter_mut().for_each(|read| read.renumber(ids));
+        self.assumptions.iter_mut().for_each(renumber_pair);
+        renumber_edges(&mut self.cycle);
+        for lemma in &mut self.lemmas {
+            renumber_pair(&mut lemma.write_order);
+            renumber_edges(&mut lemma.cycle);
+        }
+    }
+
+    /// Returns whether the case uses a session or real-time edge.
+    pub fn uses_base_order(&self) -> bool {
+        let is_base = |edge: &Edge| matches!(edge.kind, EdgeKind::Session | EdgeKind::RealTime);
+        self.cycle.iter().any(is_base) || self.lemmas.iter().any(|lemma| lemma.cycle.iter().any(is_base))
+    }
+}
+
+/// Returns the transactions in a cycle of events and in the lemmas that it depends on.
+pub fn core_of_cycle(polygraph: &Polygraph, base: BaseOrder, nodes: &[u32]) -> Vec<u32> {
+    let explainer = Explainer::new(polygraph, base);
+    let links = explainer.links_along(nodes, true);
+    core_of_links(&explainer, polygraph, &links)
+}
+
+/// Returns the transactions in the links and in the lemmas that they depend on.
+pub fn core_of_links(explainer: &Explainer, polygraph: &Polygraph, links: &[u32]) -> Vec<u32> {
+    let mut core = explainer.transactions_of(links);
+    for (decision, path, closing) in explainer.collect_lemmas(links) {
+        let pair = polygraph.decisions[decision as usize].write_order;
+        core.extend([pair.earlier, pair.later]);
+        core.extend(explainer.transactions_of(&path));
+        core.extend(closing.map(|edge| edge.source));
+    }
+    core
+}

@@ -1,0 +1,220 @@
+//! Polygraph pruning: decides each writer pair for which one order would close a cycle.
+//!
+//! This follows Cobra (Tan et al., OSDI 2020) and PolySI (Huang et al., VLDB 2023), but uses per-session
+//! vector clocks. For each writer, only the concurrent range of each session is examined, which avoids
+//! enumerating all pairs of a key's writers.
+
+use std::rc::Rc;
+
+use super::ambiguous_reads::propagate_reads;
+use super::encoding::{DecisionReason, Polygraph, StrongLevel, WriteOrder};
+use super::reachability::Closure;
+use crate::history::isolation::weak::BaseOrder;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
+
+pub enum PruneResult {
+    /// A cycle of events that no choice avoids.
+    Cycle(Vec<u32>),
+    /// An ambiguous read has no possible writer left.
+    UnsatisfiableRead,
+    /// The undecided pairs, and a topological order of the known edges. The order approximates the execution
+    /// order, so choices that follow it are usually right.
+    Open { pairs: Vec<WriteOrder>, order: Vec<u32>, precedence: Precedence },
+}
+
+/// Reachability over the known edges, with each key's writers grouped into chains.
+pub struct Precedence {
+    pub groups: Rc<WriterChains>,
+    pub reach: Closure,
+}
+
+/// With ambiguous reads, pruning stops once a round adds less than one edge per this many existing edges.
+/// From then on the solver is faster.
+const MIN_PROGRESS_RATIO: usize = 1000;
+
+/// Decides forced write orders until a fixed point is reached.
+pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Result<PruneResult, StopReason> {
+    let groups = Rc::new(group_writers(polygraph, base));
+    let mut pairs: Option<Vec<WriteOrder>> = None;
+    let mut previous: Option<Precedence> = None;
+    let mut added_count = polygraph.links.len();
+    loop {
+        let edges: Vec<(u32, u32)> = polygraph.links.iter().map(|link| (link.from, link.to)).collect();
+        let graph = Digraph::new(polygraph.node_count, &edges);
+        let Some(order) = graph.topological_order() else {
+            return Ok(PruneResult::Cycle(graph.find_short_cycle().unwrap_or_default()));
+        };
+        let precedence = Precedence {
+            groups: Rc::clone(&groups),
+            reach: Closure::new(polygraph, base, &graph, &order, budget)?,
+        };
+        let reach = &precedence.reach;
+        let link_count = polygraph.links.len();
+        let is_slow =
+            !polygraph.facts.ambiguous_reads.is_empty() && added_count * MIN_PROGRESS_RATIO < link_count;
+        if let Some(pairs) = pairs.take_if(|_| is_slow) {
+            let order = polygraph.likely_order(&graph).unwrap_or(order);
+            return Ok(PruneResult::Open { pairs, order, precedence });
+        }
+        let open_pairs = match pairs.take() {
+            Some(open_pairs) => open_pairs,
+            None => {
+                let mut position = vec![0; polygraph.node_count];
+                order.iter().zip(0u32..).for_each(|(&node, index)| position[node as usize] = index);
+                collect_open_pairs(polygraph, &groups, reach, &position, budget)?
+            }
+        };
+        let mut undecided = Vec::with_capacity(open_pairs.len());
+        for pair in open_pairs {
+            budget.check()?;
+            if let Some(reason) = find_forcing_reason(polygraph, reach, pair) {
+                polygraph.decide(pair, reason, |from, to| reach.reaches(from, to));
+            } else if let Some(reason) = find_forcing_reason(polygraph, reach, pair.reversed()) {
+                polygraph.decide(pair.reversed(), reason, |from, to| reach.reaches(from, to));
+            } else {
+                undecided.push(pair);
+            }
+        }
+        if polygraph.level == StrongLevel::ParallelSnapshot {
+            order_visible_writers(polygraph, &groups, reach, budget)?;
+        }
+        if !polygraph.facts.ambiguous_reads.is_empty()
+            && !propagate_reads(polygraph, &precedence, previous.as_ref(), budget)?
+        {
+            return Ok(PruneResult::UnsatisfiableRead);
+        }
+        added_count = polygraph.links.len() - link_count;
+        if added_count == 0 {
+            let order = polygraph.likely_order(&graph).unwrap_or(order);
+            return Ok(PruneResult::Open { pairs: undecided, order, precedence });
+        }
+        pairs = Some(undecided);
+        previous = Some(precedence);
+    }
+}
+
+/// Per key: its writers, split into chains along which reachability is monotone.
+pub type WriterChains = Vec<Vec<Vec<u32>>>;
+
+pub fn group_writers(polygraph: &Polygraph, base: BaseOrder) -> WriterChains {
+    let mut position = vec![(0, 0); polygraph.facts.count];
+    for (session, session_id) in polygraph.facts.sessions.iter().zip(1u32..) {
+        for (&txn, index) in session.iter().zip(0u32..) {
+            position[txn as usize] = if base == BaseOrder::None { (txn, 0) } else { (session_id, index) };
+        }
+    }
+    let group_key_writers = |writers: &Vec<u32>| {
+        let mut sorted = writers[1..].to_vec();
+        sorted.sort_unstable_by_key(|&txn| position[txn as usize]);
+        sorted
+            .chunk_by(|&a, &b| position[a as usize].0 == position[b as usize].0)
+            .map(<[u32]>::to_vec)
+            .collect()
+    };
+    polygraph.writers.iter().map(group_key_writers).collect()
+}
+
+fn is_implied(polygraph: &Polygraph, reach: &Closure, pair: WriteOrder) -> bool {
+    let (from, to) = polygraph.ww_edge(pair);
+    pair.earlier != pair.later && reach.reaches(from, to)
+}
+
+/// Returns the reason why the opposite of `pair` is impossible, if there is one.
+fn find_forcing_reason(polygraph: &Polygraph, reach: &Closure, pair: WriteOrder) -> Option<DecisionReason> {
+    let opposite = pair.reversed();
+    let (from, to) = polygraph.ww_edge(opposite);
+    if reach.reaches(to, from) {
+        return Some(DecisionReason::WriteCycle);
+    }
+    // The opposite order adds an rw edge from each reader of `later` to `earlier`.
+    let closes_cycle = |&&reader: &&u32| {
+        let (from, to) = polygraph.rw_edge(reader, pair.earlier);
+        reader != pair.earlier && reach.reaches(to, from)
+    };
+    polygraph
+        .readers(pair.key, pair.later)
+        .iter()
+        .find(closes_cycle)
+        .map(|&reader| DecisionReason::ReadCycle(reader))
+}
+
+/// Returns the initially undecided pairs, and adds rw edges from readers to the nearest writers known to be
+/// later.
+fn collect_open_pairs(
+    polygraph: &mut Polygraph,
+    groups: &WriterChains,
+    reach: &Closure,
+    position: &[u32],
+    budget: &Budget,
+) -> Result<Vec<WriteOrder>, StopReason> {
+    let mut open_pairs = Vec::new();
+    for (key, chains) in groups.iter().enumerate() {
+        let writers = polygraph.writers[key].clone();
+        let key = key as u32;
+        for &earlier in &writers {
+            budget.check()?;
+            let mut next = Vec::new();
+            for group in chains {
+                let pair_with = |later: u32| WriteOrder { key, earlier, later };
+                let is_later = |later: u32| earlier == 0 || is_implied(polygraph, reach, pair_with(later));
+                let end = group.partition_point(|&later| !is_later(later));
+                next.extend(group.get(end).copied());
+                let begin =
+                    group.partition_point(|&other| is_implied(polygraph, reach, pair_with(other).reversed()));
+                let concurrent = group.get(begin..end).unwrap_or_default();
+                let concurrent =
+                    concurrent.iter().filter(|&&later| later > earlier).map(|&later| pair_with(later));
+                open_pairs.extend(concurrent.filter(|&pair| polygraph.needs_ordering(pair)));
+            }
+            if polygraph.has_antidependencies() && !polygraph.readers(key, earlier).is_empty() {
+                next.sort_unstable_by_key(|&later| position[polygraph.commit(later) as usize]);
+                for later in minimal_writers(polygraph, reach, key, &next) {
+                    let reason =
+                        if earlier == 0 { DecisionReason::Given } else { DecisionReason::WriteCycle };
+                    polygraph.decide(WriteOrder { key, earlier, later }, reason, |from, to| {
+                        reach.reaches(from, to)
+                    });
+                }
+            }
+        }
+    }
+    Ok(open_pairs)
+}
+
+/// Returns the writers that follow none of the others. `writers` must be in topological order.
+fn minimal_writers(polygraph: &Polygraph, reach: &Closure, key: u32, writers: &[u32]) -> Vec<u32> {
+    let mut minimal: Vec<u32> = Vec::new();
+    for &later in writers {
+        if !minimal.iter().any(|&earlier| is_implied(polygraph, reach, WriteOrder { key, earlier, later })) {
+            minimal.push(later);
+        }
+    }
+    minimal
+}
+
+/// Applies the rule of parallel snapshot isolation: every writer visible to a reader precedes the version
+/// that it read.
+fn order_visible_writers(
+    polygraph: &mut Polygraph,
+    groups: &WriterChains,
+    reach: &Closure,
+    budget: &Budget,
+) -> Result<(), StopReason> {
+    for read in &polygraph.facts.reads {
+        budget.check()?;
+        let mut visible = Vec::new();
+        for group in &groups[read.key as usize] {
+            let end = group.partition_point(|&other| reach.reaches(other, read.reader));
+            let last = group[..end].iter().rev().find(|&&other| other != read.reader);
+            visible.extend(last.filter(|&&other| other != read.writer));
+        }
+        for earlier in visible {
+            let pair = WriteOrder { key: read.key, earlier, later: read.writer };
+            if !is_implied(polygraph, reach, pair) {
+                polygraph.decide(pair, DecisionReason::ReadCycle(read.reader), |_, _| false);
+            }
+        }
+    }
+    Ok(())
+}

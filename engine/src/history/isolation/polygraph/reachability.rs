@@ -1,0 +1,105 @@
+//! Transitive closure over events: vector clocks when sessions form chains, otherwise a bit matrix.
+
+use super::encoding::Polygraph;
+use crate::history::isolation::vector_clocks::{NO_CHAIN, compute_vector_clocks};
+use crate::history::isolation::weak::BaseOrder;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
+
+/// A reflexive transitive closure.
+pub enum Closure {
+    /// Per node: the number of nodes of each chain that reach it.
+    Chains { width: usize, rows: Vec<u32>, positions: Vec<(u32, u32)> },
+    /// Per node: the set of nodes that reach it.
+    Bits { words: usize, rows: Vec<u64> },
+}
+
+impl Closure {
+    /// Computes the closure of a DAG from a topological order.
+    pub fn new(
+        polygraph: &Polygraph,
+        base: BaseOrder,
+        graph: &Digraph,
+        order: &[u32],
+        budget: &Budget,
+    ) -> Result<Closure, StopReason> {
+        let chains = polygraph.facts.sessions.len() + 1;
+        let words = graph.len().div_ceil(64);
+        if base == BaseOrder::None || words * 2 <= chains {
+            Closure::from_bit_matrix(words, graph, order, budget)
+        } else {
+            Closure::from_chains(polygraph, chains, graph, order, budget)
+        }
+    }
+
+    fn from_bit_matrix(
+        words: usize,
+        graph: &Digraph,
+        order: &[u32],
+        budget: &Budget,
+    ) -> Result<Closure, StopReason> {
+        budget.check_memory((graph.len() * words * 8) as u64)?;
+        let mut rows = vec![0u64; graph.len() * words];
+        let mut ancestors = vec![0u64; words];
+        for &node in order {
+            budget.check()?;
+            let row = &mut rows[node as usize * words..][..words];
+            row[node as usize / 64] |= 1 << (node % 64);
+            ancestors.copy_from_slice(row);
+            for &next in graph.successors(node) {
+                let row = &mut rows[next as usize * words..][..words];
+                row.iter_mut().zip(&ancestors).for_each(|(word, &incoming)| *word |= incoming);
+            }
+        }
+        Ok(Closure::Bits { words, rows })
+    }
+
+    fn from_chains(
+        polygraph: &Polygraph,
+        width: usize,
+        graph: &Digraph,
+        order: &[u32],
+        budget: &Budget,
+    ) -> Result<Closure, StopReason> {
+        let mut positions = vec![(NO_CHAIN, u32::MAX); graph.len()];
+        let initial = [vec![0]];
+        for (chain, session) in polygraph.facts.sessions.iter().chain(&initial).enumerate() {
+            let mut position = 0;
+            for &txn in session {
+                for node in polygraph.start(txn)..=polygraph.commit(txn) {
+                    positions[node as usize] = (chain as u32, position);
+                    position += 1;
+                }
+            }
+        }
+        let rows = compute_vector_clocks(graph, order, width, &positions, budget)?;
+        Ok(Closure::Chains { width, rows, positions })
+    }
+
+    /// Returns whether a node's ancestors differ from those in an earlier closure of the same graph.
+    pub fn has_changed(&self, earlier: &Closure, node: u32) -> bool {
+        let index = node as usize;
+        match (self, earlier) {
+            (Closure::Chains { width, rows, .. }, Closure::Chains { rows: earlier_rows, .. }) => {
+                rows[index * width..][..*width] != earlier_rows[index * width..][..*width]
+            }
+            (Closure::Bits { words, rows }, Closure::Bits { rows: earlier_rows, .. }) => {
+                rows[index * words..][..*words] != earlier_rows[index * words..][..*words]
+            }
+            _ => true,
+        }
+    }
+
+    /// Returns whether there is a path. `from` must be an event of a transaction.
+    pub fn reaches(&self, from: u32, to: u32) -> bool {
+        match self {
+            Closure::Chains { width, rows, positions } => {
+                let (chain, position) = positions[from as usize];
+                position < rows[to as usize * width + chain as usize]
+            }
+            Closure::Bits { words, rows } => {
+                rows[to as usize * words + from as usize / 64] >> (from % 64) & 1 == 1
+            }
+        }
+    }
+}

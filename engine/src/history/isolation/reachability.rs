@@ -1,0 +1,169 @@
+//! Batched reachability queries on the dependency graph, by propagating bit sets over its condensation.
+
+use std::collections::VecDeque;
+
+use super::cycles::{CycleStep, collapse_hubs};
+use super::graph::DependencyGraph;
+use super::view::MaskedGraph;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::{Components, FilteredGraph};
+
+/// Words per node, for batches of 512 goals.
+pub const BATCH_WORDS: usize = 8;
+pub type GoalSet = [u64; BATCH_WORDS];
+
+/// Reachability along the edge kinds in a mask.
+pub struct Reachability<'a> {
+    graph: &'a DependencyGraph,
+    mask: u8,
+}
+
+impl<'a> Reachability<'a> {
+    pub fn new(graph: &'a DependencyGraph, mask: u8) -> Reachability<'a> {
+        Reachability { graph, mask }
+    }
+
+    /// Returns the (source, edge) pairs whose target reaches their source.
+    pub fn filter_cycle_edges(
+        &self,
+        edges: &[(u32, u32)],
+        budget: &Budget,
+    ) -> Result<Vec<(u32, u32)>, StopReason> {
+        let pairs: Vec<(u32, u32)> =
+            edges.iter().map(|&(source, edge)| (self.graph.target(edge), source)).collect();
+        let reached = self.query_pairs(&pairs, budget)?;
+        Ok(edges
+            .iter()
+            .zip(reached)
+            .filter(|&(_, is_reachable)| is_reachable)
+            .map(|(&edge, _)| edge)
+            .collect())
+    }
+
+    /// Returns, for each (from, to), whether `from` reaches `to` by zero or more edges. `pairs` must be
+    /// sorted by `to`.
+    pub fn query_pairs(&self, pairs: &[(u32, u32)], budget: &Budget) -> Result<Vec<bool>, StopReason> {
+        let mut answers = vec![false; pairs.len()];
+        if pairs.is_empty() {
+            return Ok(answers);
+        }
+        let view = MaskedGraph { graph: self.graph, mask: self.mask, gate: None };
+        let components = Components::find(&view, budget)?;
+        let mut start = 0;
+        while start < pairs.len() {
+            let mut goals: Vec<u32> = Vec::new();
+            let mut end = start;
+            while end < pairs.len() {
+                let to = pairs[end].1;
+                if goals.last() != Some(&to) {
+                    if goals.len() == BATCH_WORDS * 64 {
+                        break;
+                    }
+                    goals.push(to);
+                }
+                end += 1;
+            }
+            let bits = self.compute_goal_sets(&view, &components, &goals, budget)?;
+            let mut bit = 0;
+            for index in start..end {
+                let (from, to) = pairs[index];
+                while goals[bit] != to {
+                    bit += 1;
+                }
+                answers[index] = bits[from as usize][bit / 64] >> (bit % 64) & 1 == 1;
+            }
+            start = end;
+        }
+        Ok(answers)
+    }
+
+    /// Returns, per node, the set of goals that it reaches. There may be at most 512 goals, and each reaches
+    /// itself.
+    pub fn reachable_goals(&self, goals: &[u32], budget: &Budget) -> Result<Vec<GoalSet>, StopReason> {
+        let view = MaskedGraph { graph: self.graph, mask: self.mask, gate: None };
+        let components = Components::find(&view, budget)?;
+        self.compute_goal_sets(&view, &components, goals, budget)
+    }
+
+    fn compute_goal_sets(
+        &self,
+        view: &MaskedGraph,
+        components: &Components,
+        goals: &[u32],
+        budget: &Budget,
+    ) -> Result<Vec<GoalSet>, StopReason> {
+        let mut bits: Vec<GoalSet> = vec![[0; BATCH_WORDS]; self.graph.len()];
+        for (bit, &goal) in goals.iter().enumerate() {
+            bits[goal as usize][bit / 64] |= 1 << (bit % 64);
+        }
+        self.propagate(view, components, &mut bits, budget)?;
+        Ok(bits)
+    }
+
+    /// Returns a shortest path between two nodes. It takes no budget, because it only builds the final
+    /// witness.
+    pub fn find_path(&self, from: u32, to: u32) -> Vec<CycleStep> {
+        let view = MaskedGraph { graph: self.graph, mask: self.mask, gate: None };
+        let mut parents: Vec<(u32, u32)> = vec![(u32::MAX, u32::MAX); self.graph.len()];
+        let mut queue = VecDeque::from([from]);
+        parents[from as usize].0 = from;
+        while let Some(node) = queue.pop_front().filter(|&node| node != to) {
+            for edge in self.graph.edges(node) {
+                let Some(next) = view.target(node, edge) else { continue };
+                if parents[next as usize].0 == u32::MAX {
+                    parents[next as usize] = (node, edge);
+                    if self.graph.is_hub(next) { queue.push_front(next) } else { queue.push_back(next) }
+                }
+            }
+        }
+        let mut edges = Vec::new();
+        let mut current = to;
+        while current != from && parents[current as usize].0 != u32::MAX {
+            let (before, edge) = parents[current as usize];
+            edges.push((before, current, edge));
+            current = before;
+        }
+        edges.reverse();
+        collapse_hubs(self.graph, &edges)
+    }
+
+    /// Merges into each node's set the sets of all nodes that it reaches.
+    fn propagate(
+        &self,
+        view: &MaskedGraph,
+        components: &Components,
+        bits: &mut [GoalSet],
+        budget: &Budget,
+    ) -> Result<(), StopReason> {
+        let mut start = 0;
+        while start < components.order.len() {
+            let component = components.component_of[components.order[start] as usize];
+            let mut end = start + 1;
+            while component != 0
+                && end < components.order.len()
+                && components.component_of[components.order[end] as usize] == component
+            {
+                end += 1;
+            }
+            let mut union: GoalSet = [0; BATCH_WORDS];
+            for &member in &components.order[start..end] {
+                merge(&mut union, &bits[member as usize]);
+                for edge in self.graph.edges(member) {
+                    if let Some(next) = view.target(member, edge) {
+                        merge(&mut union, &bits[next as usize]);
+                    }
+                }
+                budget.tick(self.graph.edges(member).len() as u64 + 1)?;
+            }
+            for &member in &components.order[start..end] {
+                bits[member as usize] = union;
+            }
+            start = end;
+        }
+        Ok(())
+    }
+}
+
+fn merge(into: &mut GoalSet, from: &GoalSet) {
+    into.iter_mut().zip(from).for_each(|(into, from)| *into |= from);
+}

@@ -1,0 +1,253 @@
+//! Stale-read checks for the weak isolation levels when the version order is known.
+//!
+//! Each level requires that if t2 is visible to t3, then t3 reads t2's version of a key or a later one. These
+//! are the axioms of Biswas and Enea (OOPSLA 2019), with the version order as the commit order of a key's
+//! writers. Unread versions may be unordered among themselves.
+
+use super::cycles::CycleStep;
+use super::facts::{Facts, Read};
+use super::graph::{DependencyGraph, NO_KEY, REAL_TIME, RW, SESSION, WR, WW};
+use super::reachability::{BATCH_WORDS, GoalSet, Reachability};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::FastMap;
+
+/// The transactions that are visible to a read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Visibility {
+    /// Those that the reader read from earlier in program order: monotonic atomic view.
+    EarlierReads,
+    /// Those that the reader reads from, or its session or real-time predecessors: read atomic.
+    Direct,
+    /// Those that reach the reader through reads-from and session order: causal consistency.
+    Transitive,
+}
+
+/// The rank of each version in its key's version order.
+pub struct VersionRanks {
+    /// Maps (key, writer) to a rank. Versions whose order is unknown have equal ranks.
+    by_version: FastMap<(u32, u32), u32>,
+    /// Per writer: sorted (key, rank) pairs.
+    writes: Vec<Vec<(u32, u32)>>,
+    /// Per key: sorted (rank, writer) pairs.
+    versions: Vec<Vec<(u32, u32)>>,
+}
+
+impl VersionRanks {
+    /// Requires `facts.version_order` to list each key's versions in order. For a partially ordered key, only
+    /// the initial version is ranked below the others.
+    pub fn new(facts: &Facts, is_partially_ordered: &[bool]) -> VersionRanks {
+        let mut ranks = VersionRanks {
+            by_version: FastMap::default(),
+            writes: vec![Vec::new(); facts.count],
+            versions: vec![Vec::new(); facts.writers.len()],
+        };
+        for &(key, earlier, later) in &facts.version_order {
+            let is_partial = is_partially_ordered.get(key as usize).is_some_and(|&flag| flag);
+            let rank = if is_partial { 1 } else { 1 + ranks.rank(key, earlier) };
+            ranks.by_version.insert((key, later), rank);
+        }
+        for (key, writers) in (0u32..).zip(&facts.writers) {
+            writers.iter().for_each(|&writer| {
+                ranks.by_version.entry((key, writer)).or_insert(1);
+            });
+        }
+        for (&(key, writer), &rank) in &ranks.by_version {
+            ranks.writes[writer as usize].push((key, rank));
+            ranks.versions[key as usize].push((rank, writer));
+        }
+        ranks.versions.iter_mut().for_each(|versions| versions.sort_unstable());
+        ranks.writes.iter_mut().for_each(|writes| writes.sort_unstable());
+        ranks
+    }
+
+    fn rank(&self, key: u32, writer: u32) -> u32 {
+        self.by_version.get(&(key, writer)).copied().unwrap_or(0)
+    }
+}
+
+/// Groups the reads by reader.
+pub fn by_reader(facts: &Facts) -> impl Iterator<Item = &[Read]> {
+    facts.reads.chunk_by(|a, b| a.reader == b.reader)
+}
+
+fn step(source: u32, target: u32, kind: u8, key: u32) -> CycleStep {
+    CycleStep { source, target, kind, key }
+}
+
+/// Finds a read that misses a write of a transaction that the reader also read from.
+pub fn find_fractured_read(
+    facts: &Facts,
+    ranks: &VersionRanks,
+    visibility: Visibility,
+    budget: &Budget,
+) -> Result<Option<[CycleStep; 2]>, StopReason> {
+    for reads in by_reader(facts) {
+        for source in reads.iter().filter(|source| source.writer != 0) {
+            let writes = &ranks.writes[source.writer as usize];
+            budget.tick(1 + reads.len().min(writes.len()) as u64)?;
+            let is_stale = |read: &&Read, rank: u32| {
+                let is_later = visibility != Visibility::EarlierReads || read.position > source.position;
+                is_later && read.writer != source.writer && rank > ranks.rank(read.key, read.writer)
+            };
+            let stale_read = if reads.len() <= writes.len() {
+                reads.iter().find(|read| is_stale(read, ranks.rank(read.key, source.writer)))
+            } else {
+                // The reads are in program order, not grouped by key, so scan them for each write.
+                writes.iter().find_map(|&(key, rank)| {
+                    reads.iter().filter(|read| read.key == key).find(|read| is_stale(read, rank))
+                })
+            };
+            if let Some(read) = stale_read {
+                let (reader, newer) = (read.reader, source.writer);
+                return Ok(Some([step(reader, newer, RW, read.key), step(newer, reader, WR, source.key)]));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Finds a read that misses an earlier write of the reader's own session.
+pub fn find_session_stale_read(
+    facts: &Facts,
+    ranks: &VersionRanks,
+    budget: &Budget,
+) -> Result<Option<[CycleStep; 2]>, StopReason> {
+    let reads_by_txn: FastMap<u32, &[Read]> =
+        by_reader(facts).map(|reads| (reads[0].reader, reads)).collect();
+    for session in &facts.sessions {
+        let mut newest: FastMap<u32, (u32, u32)> = FastMap::default();
+        for &txn in session {
+            for read in reads_by_txn.get(&txn).copied().unwrap_or_default() {
+                budget.tick(1)?;
+                if let Some(&(rank, newer)) = newest.get(&read.key) {
+                    if rank > ranks.rank(read.key, read.writer) {
+                        return Ok(Some([step(txn, newer, RW, read.key), step(newer, txn, SESSION, NO_KEY)]));
+                    }
+                }
+            }
+            for &(key, rank) in &ranks.writes[txn as usize] {
+                let newest = newest.entry(key).or_default();
+                *newest = (*newest).max((rank, txn));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Finds a read that misses a write that completed before the reader was invoked.
+pub fn find_real_time_stale_read(
+    facts: &Facts,
+    ranks: &VersionRanks,
+    budget: &Budget,
+) -> Result<Option<[CycleStep; 2]>, StopReason> {
+    let mut earliest_completions: Vec<Vec<(i64, u32)>> = Vec::with_capacity(ranks.versions.len());
+    for versions in &ranks.versions {
+        let mut suffix: Vec<(i64, u32)> = vec![(i64::MAX, 0); versions.len() + 1];
+        for (index, &(_, writer)) in versions.iter().enumerate().rev() {
+            suffix[index] = suffix[index + 1].min((facts.returned[writer as usize], writer));
+        }
+        earliest_completions.push(suffix);
+    }
+    for read in &facts.reads {
+        budget.tick(1)?;
+        let rank = ranks.rank(read.key, read.writer);
+        let versions = &ranks.versions[read.key as usize];
+        let later = versions.partition_point(|&(other_rank, _)| other_rank <= rank);
+        let (returned, newer) = earliest_completions[read.key as usize][later];
+        if returned < facts.invoked[read.reader as usize] {
+            let reader = read.reader;
+            return Ok(Some([step(reader, newer, RW, read.key), step(newer, reader, REAL_TIME, NO_KEY)]));
+        }
+    }
+    Ok(None)
+}
+
+/// Finds a transaction that overwrote a version newer than the one that it read.
+pub fn find_lost_update(
+    facts: &Facts,
+    ranks: &VersionRanks,
+    budget: &Budget,
+) -> Result<Option<[CycleStep; 2]>, StopReason> {
+    let previous_writers: FastMap<(u32, u32), u32> =
+        facts.version_order.iter().map(|&(key, earlier, later)| ((key, later), earlier)).collect();
+    for read in &facts.reads {
+        budget.tick(1)?;
+        if let Some(&other) = previous_writers.get(&(read.key, read.reader)) {
+            if ranks.rank(read.key, other) > ranks.rank(read.key, read.writer) {
+                let steps = [step(read.reader, other, RW, read.key), step(other, read.reader, WW, read.key)];
+                return Ok(Some(steps));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Finds a read that misses a write that reaches the reader along the edge kinds in `mask`.
+///
+/// `graph` is the cyclic part of the dependency graph, and `original_ids` maps its nodes to transaction ids.
+pub fn find_causally_stale_read(
+    facts: &Facts,
+    ranks: &VersionRanks,
+    (graph, original_ids): (&DependencyGraph, &[u32]),
+    mask: u8,
+    budget: &Budget,
+) -> Result<Option<Vec<CycleStep>>, StopReason> {
+    let local_ids: FastMap<u32, u32> = (0u32..)
+        .zip(&original_ids[..graph.transaction_count])
+        .map(|(local, &global)| (global, local))
+        .collect();
+    let reads: Vec<&[Read]> =
+        by_reader(facts).filter(|reads| local_ids.contains_key(&reads[0].reader)).collect();
+    let reach = Reachability::new(graph, mask);
+    for batch in reads.chunks(BATCH_WORDS * 64) {
+        let goals: Vec<u32> = batch.iter().map(|reads| local_ids[&reads[0].reader]).collect();
+        let mut bits = reach.reachable_goals(&goals, budget)?;
+        // A transaction's own writes do not make its external reads stale.
+        goals.iter().enumerate().for_each(|(bit, &goal)| bits[goal as usize][bit / 64] &= !(1 << (bit % 64)));
+        let mut by_key: FastMap<u32, Vec<(u32, usize, u32)>> = FastMap::default();
+        for (bit, reads) in batch.iter().enumerate() {
+            for read in *reads {
+                let rank = ranks.rank(read.key, read.writer);
+                by_key.entry(read.key).or_default().push((rank, bit, read.reader));
+            }
+        }
+        for (key, mut reads) in by_key {
+            reads.sort_unstable_by(|a, b| b.cmp(a));
+            let mut newer = ranks.versions[key as usize].iter().rev().peekable();
+            let mut seen_by: GoalSet = [0; BATCH_WORDS];
+            for (rank, bit, reader) in reads {
+                while let Some(&(_, writer)) = newer.next_if(|&&(other_rank, _)| other_rank > rank) {
+                    let goals_reached =
+                        local_ids.get(&writer).map_or([0; BATCH_WORDS], |&node| bits[node as usize]);
+                    seen_by.iter_mut().zip(goals_reached).for_each(|(word, incoming)| *word |= incoming);
+                    budget.tick(BATCH_WORDS as u64)?;
+                }
+                if seen_by[bit / 64] >> (bit % 64) & 1 == 1 {
+                    return Ok(build_witness(ranks, (key, rank, reader), &local_ids, &bits, bit, &reach));
+                }
+            }
+        }
+    }
+    Ok(None)
+}
+
+fn build_witness(
+    ranks: &VersionRanks,
+    (key, rank, reader): (u32, u32, u32),
+    local_ids: &FastMap<u32, u32>,
+    bits: &[GoalSet],
+    bit: usize,
+    reach: &Reachability,
+) -> Option<Vec<CycleStep>> {
+    let reaches_reader = |node: u32| bits[node as usize][bit / 64] >> (bit % 64) & 1 == 1;
+    let newer = ranks.versions[key as usize]
+        .iter()
+        .filter(|&&(other_rank, writer)| other_rank > rank && writer != reader);
+    let paths =
+        newer.filter_map(|(_, writer)| local_ids.get(writer).copied().filter(|&node| reaches_reader(node)));
+    let shortest = paths
+        .map(|node| (node, reach.find_path(node, local_ids[&reader])))
+        .min_by_key(|(_, path)| path.len());
+    shortest
+        .map(|(node, path)| std::iter::once(step(local_ids[&reader], node, RW, key)).chain(path).collect())
+}

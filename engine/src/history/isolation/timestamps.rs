@@ -1,0 +1,419 @@
+//! Timestamp-based checker: replays transactions in the order of the database's timestamps, in O(n log n).
+//!
+//! Follows Chronos ("Online Timestamp-based Transactional Isolation Checking of Database Systems", Li et al.,
+//! ICDE 2025, arXiv 2504.01477). It compares values, not writers, so values need not be unique.
+
+use crate::util::hashing::{FastMap, FastSet};
+
+const READ: u8 = 0;
+const WRITE: u8 = 1;
+const APPEND: u8 = 2;
+const OK: u8 = 0;
+const FAIL: u8 = 1;
+const NIL: i64 = i64::MIN;
+const COMPOUND: i64 = 1 << 61;
+const ATOM: i64 = 1 << 62;
+const NEVER: i64 = i64::MAX;
+/// Further anomalies of a kind are only counted.
+const MAX_ANOMALIES_PER_KIND: u64 = 100;
+
+/// The columns of a history, as in `dscheck.histories.history`.
+pub struct TimestampedColumns {
+    pub process: Vec<i64>,
+    pub outcome: Vec<u8>,
+    pub invoked: Vec<i64>,
+    pub returned: Vec<i64>,
+    pub begin: Vec<i64>,
+    pub commit: Vec<i64>,
+    pub offsets: Vec<i64>,
+    pub kind: Vec<u8>,
+    pub key: Vec<i64>,
+    pub value: Vec<i64>,
+    /// Items of compound i: `items[bounds[i]..bounds[i + 1]]`.
+    pub bounds: Vec<i64>,
+    pub items: Vec<i64>,
+    pub initial: i64,
+}
+
+/// The isolation level to check.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Mode {
+    /// Reads happen at the start timestamp, and overlapping transactions may not write the same key.
+    Snapshot,
+    /// Reads and writes happen at the commit timestamp.
+    Serializable,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TimestampAnomalyKind {
+    /// A read does not return the last committed value.
+    External,
+    /// A read does not return the transaction's own last write.
+    Internal,
+    /// Two overlapping transactions write the same key.
+    Conflict,
+    /// The timestamps contradict session order.
+    Session,
+    /// The timestamps contradict real-time order.
+    RealTime,
+    CommitBeforeStart,
+}
+
+pub const KINDS: [TimestampAnomalyKind; 6] = [
+    TimestampAnomalyKind::External,
+    TimestampAnomalyKind::Internal,
+    TimestampAnomalyKind::Conflict,
+    TimestampAnomalyKind::Session,
+    TimestampAnomalyKind::RealTime,
+    TimestampAnomalyKind::CommitBeforeStart,
+];
+
+#[derive(Clone, Copy, Debug)]
+pub struct TimestampAnomaly {
+    pub kind: TimestampAnomalyKind,
+    pub row: u32,
+    /// The offending micro-operation, if there is one.
+    pub micro_op: Option<u32>,
+    /// The row of the other transaction involved: the last writer, or the session or real-time predecessor.
+    pub other: Option<u32>,
+}
+
+#[derive(Default)]
+pub struct ReplayReport {
+    pub anomalies: Vec<TimestampAnomaly>,
+    /// The number of anomalies of each kind, in the order of `KINDS`.
+    pub counts: [u64; 6],
+    /// Reads that may have returned a write of a transaction without timestamps.
+    pub unknown_reads: u64,
+    /// Committed transactions without timestamps.
+    pub unstamped: u64,
+    pub transactions: u64,
+    pub reads: u64,
+}
+
+/// The committed state of a key.
+struct KeyState {
+    value: i64,
+    list: Vec<i64>,
+    writer: Option<u32>,
+    commit_timestamp: i64,
+}
+
+struct Replay<'a> {
+    columns: &'a TimestampedColumns,
+    mode: Mode,
+    keys: FastMap<i64, u32>,
+    cells: Vec<KeyState>,
+    /// Per key: the (row, last write, appends) of the transaction being replayed.
+    own_writes: Vec<(u32, i64, Vec<i64>)>,
+    /// The (key, value) pairs that transactions without timestamps may have written.
+    unstamped_writes: FastSet<(i64, i64)>,
+    report: ReplayReport,
+}
+
+/// Replays the unaborted transactions that have timestamps. Fails if the columns are malformed.
+pub fn replay(
+    columns: &TimestampedColumns,
+    mode: Mode,
+    check_sessions: bool,
+    check_real_time: bool,
+) -> Result<ReplayReport, String> {
+    validate(columns)?;
+    let mut replayer = Replay {
+        columns,
+        mode,
+        keys: FastMap::default(),
+        cells: Vec::new(),
+        own_writes: Vec::new(),
+        unstamped_writes: FastSet::default(),
+        report: ReplayReport::default(),
+    };
+    let mut rows = Vec::with_capacity(columns.process.len());
+    for row in 0..columns.process.len() as u32 {
+        let index = row as usize;
+        let stamped =
+            columns.commit[index] != NEVER && (columns.begin[index] != NEVER || mode == Mode::Serializable);
+        if columns.outcome[index] != FAIL && stamped {
+            rows.push(row);
+        } else if columns.outcome[index] != FAIL {
+            replayer.report.unstamped += u64::from(columns.outcome[index] == OK);
+            replayer.record_unstamped_writes(row);
+        }
+    }
+    replayer.report.transactions = rows.len() as u64;
+    if mode == Mode::Snapshot {
+        replayer.replay_snapshots(&rows)
+    } else {
+        replayer.replay_serially(&rows)
+    }
+    if check_sessions {
+        replayer.check_session_order(&rows);
+    }
+    if check_real_time {
+        replayer.check_real_time_order(&rows);
+    }
+    Ok(replayer.report)
+}
+
+fn validate(columns: &TimestampedColumns) -> Result<(), String> {
+    let rows = columns.process.len();
+    let micro_op_count = columns.kind.len();
+    let lengths_match = [
+        columns.outcome.len(),
+        columns.invoked.len(),
+        columns.returned.len(),
+        columns.begin.len(),
+        columns.commit.len(),
+    ]
+    .iter()
+    .all(|&length| length == rows)
+        && columns.key.len() == micro_op_count
+        && columns.value.len() == micro_op_count
+        && columns.offsets.len() == rows + 1
+        && columns.offsets.first() == Some(&0)
+        && columns.offsets.last() == Some(&(micro_op_count as i64))
+        && columns.offsets.windows(2).all(|pair| pair[0] <= pair[1]);
+    if !lengths_match || micro_op_count >= u32::MAX as usize || rows >= u32::MAX as usize {
+        return Err("columns of transactions do not fit together".into());
+    }
+    let compounds = columns.bounds.len() as i64 - 1;
+    let lists_valid = columns.bounds.windows(2).all(|pair| 0 <= pair[0] && pair[0] <= pair[1])
+        && columns.bounds.last().is_none_or(|&last| last <= columns.items.len() as i64)
+        && columns
+            .value
+            .iter()
+            .all(|&value| !(COMPOUND..ATOM).contains(&value) || value - COMPOUND < compounds);
+    if !lists_valid {
+        return Err("lists of a history do not fit its table of values".into());
+    }
+    if columns.kind.iter().any(|&kind| kind > APPEND) {
+        return Err("timestamped transactions read, write and append, no more".into());
+    }
+    Ok(())
+}
+
+impl Replay<'_> {
+    fn micro_ops(&self, row: u32) -> std::ops::Range<usize> {
+        self.columns.offsets[row as usize] as usize..self.columns.offsets[row as usize + 1] as usize
+    }
+
+    fn cell_index(&mut self, key: i64) -> usize {
+        let cells = &mut self.cells;
+        let own_writes = &mut self.own_writes;
+        let initial = self.columns.initial;
+        *self.keys.entry(key).or_insert_with(|| {
+            cells.push(KeyState {
+                value: initial,
+                list: Vec::new(),
+                writer: None,
+                commit_timestamp: i64::MIN,
+            });
+            own_writes.push((u32::MAX, NIL, Vec::new()));
+            cells.len() as u32 - 1
+        }) as usize
+    }
+
+    fn record_unstamped_writes(&mut self, row: u32) {
+        for micro_op in self.micro_ops(row).filter(|&micro_op| self.columns.kind[micro_op] != READ) {
+            self.unstamped_writes.insert((self.columns.key[micro_op], self.columns.value[micro_op]));
+        }
+    }
+
+    fn add_anomaly(
+        &mut self,
+        kind: TimestampAnomalyKind,
+        row: u32,
+        micro_op: Option<usize>,
+        other: Option<u32>,
+    ) {
+        let count = &mut self.report.counts[kind as usize];
+        *count += 1;
+        if *count <= MAX_ANOMALIES_PER_KIND {
+            self.report.anomalies.push(TimestampAnomaly {
+                kind,
+                row,
+                micro_op: micro_op.map(|micro_op| micro_op as u32),
+                other,
+            });
+        }
+    }
+
+    /// Replays starts and commits in timestamp order. A commit is visible to a start with the same timestamp.
+    fn replay_snapshots(&mut self, rows: &[u32]) {
+        let mut events: Vec<(i64, u8, u32)> = Vec::with_capacity(2 * rows.len());
+        for &row in rows {
+            let (begin, commit) = (self.columns.begin[row as usize], self.columns.commit[row as usize]);
+            if begin > commit {
+                self.add_anomaly(TimestampAnomalyKind::CommitBeforeStart, row, None, None);
+            }
+            // A writer whose start and commit timestamps are equal must not see its own commit.
+            let (start_order, commit_order) =
+                if begin == commit && self.has_writes(row) { (0, 1) } else { (2, 1) };
+            events.push((begin, start_order, row));
+            events.push((commit, commit_order, row));
+        }
+        events.sort_unstable();
+        for (_, event, row) in events {
+            if event == 1 { self.commit(row) } else { self.check_reads(row) }
+        }
+    }
+
+    fn has_writes(&self, row: u32) -> bool {
+        self.micro_ops(row).any(|micro_op| self.columns.kind[micro_op] != READ)
+    }
+
+    fn replay_serially(&mut self, rows: &[u32]) {
+        let mut order: Vec<(i64, bool, u32)> =
+            rows.iter().map(|&row| (self.columns.commit[row as usize], !self.has_writes(row), row)).collect();
+        order.sort_unstable();
+        for (_, _, row) in order {
+            self.check_reads(row);
+            self.commit(row);
+        }
+    }
+
+    /// Compares a transaction's reads with the committed state and its own writes.
+    fn check_reads(&mut self, row: u32) {
+        for micro_op in self.micro_ops(row) {
+            let (key, value) = (self.columns.key[micro_op], self.columns.value[micro_op]);
+            let cell = self.cell_index(key);
+            if self.own_writes[cell].0 != row && self.columns.kind[micro_op] != READ {
+                self.own_writes[cell] = (row, NIL, Vec::new());
+            }
+            match self.columns.kind[micro_op] {
+                WRITE => self.own_writes[cell].1 = value,
+                APPEND => self.own_writes[cell].2.push(value),
+                _ if self.columns.outcome[row as usize] == OK => {
+                    self.report.reads += 1;
+                    self.check_read(row, micro_op, cell);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn items(&self, value: i64) -> Option<&[i64]> {
+        let row = usize::try_from(value.checked_sub(COMPOUND)?).ok().filter(|_| value < ATOM)?;
+        Some(&self.columns.items[self.columns.bounds[row] as usize..self.columns.bounds[row + 1] as usize])
+    }
+
+    fn check_read(&mut self, row: u32, micro_op: usize, cell: usize) {
+        let value = self.columns.value[micro_op];
+        let has_own_write = self.own_writes[cell].0 == row;
+        let stored = &self.cells[cell];
+        let list = self.items(value);
+        let is_list = !stored.list.is_empty()
+            || list.is_some()
+            || (has_own_write && !self.own_writes[cell].2.is_empty());
+        let (is_valid, is_internal) = if is_list {
+            let read = list.unwrap_or_default();
+            let own_appends: &[i64] = if has_own_write { &self.own_writes[cell].2 } else { &[] };
+            let is_valid = read.len() == stored.list.len() + own_appends.len()
+                && read.starts_with(&stored.list)
+                && read.ends_with(own_appends);
+            (is_valid, !read.ends_with(own_appends))
+        } else if has_own_write {
+            (value == self.own_writes[cell].1, true)
+        } else {
+            (value == stored.value, false)
+        };
+        if is_valid {
+            return;
+        }
+        let key = self.columns.key[micro_op];
+        let may_be_unstamped = match list {
+            Some(items) => items.iter().any(|&item| self.unstamped_writes.contains(&(key, item))),
+            None => self.unstamped_writes.contains(&(key, value)),
+        };
+        if may_be_unstamped && !is_internal {
+            self.report.unknown_reads += 1;
+        } else {
+            let writer = stored.writer;
+            self.add_anomaly(
+                if is_internal { TimestampAnomalyKind::Internal } else { TimestampAnomalyKind::External },
+                row,
+                Some(micro_op),
+                writer,
+            );
+        }
+    }
+
+    /// Applies a transaction's writes and reports write conflicts.
+    fn commit(&mut self, row: u32) {
+        let (begin, commit) = (self.columns.begin[row as usize], self.columns.commit[row as usize]);
+        let mut reported_conflict = None;
+        for micro_op in self.micro_ops(row).filter(|&micro_op| self.columns.kind[micro_op] != READ) {
+            let cell = self.cell_index(self.columns.key[micro_op]);
+            let stored = &mut self.cells[cell];
+            let other = stored.writer.filter(|&other| other != row && Some(other) != reported_conflict);
+            let overlaps = self.mode == Mode::Snapshot && stored.commit_timestamp > begin;
+            if self.columns.kind[micro_op] == APPEND {
+                stored.list.push(self.columns.value[micro_op]);
+            } else {
+                stored.value = self.columns.value[micro_op];
+            }
+            (stored.writer, stored.commit_timestamp) = (Some(row), commit);
+            if let Some(other) = other.filter(|_| overlaps) {
+                reported_conflict = Some(other);
+                self.add_anomaly(TimestampAnomalyKind::Conflict, row, Some(micro_op), Some(other));
+            }
+        }
+    }
+
+    fn read_timestamp(&self, row: u32) -> i64 {
+        if self.mode == Mode::Snapshot {
+            self.columns.begin[row as usize]
+        } else {
+            self.columns.commit[row as usize]
+        }
+    }
+
+    /// Checks that each transaction sees the earlier transactions of its session.
+    fn check_session_order(&mut self, rows: &[u32]) {
+        let mut last: FastMap<i64, u32> = FastMap::default();
+        for &row in rows {
+            let process = self.columns.process[row as usize];
+            if let Some(&before) = last.get(&process) {
+                if self.columns.commit[before as usize] > self.read_timestamp(row) {
+                    self.add_anomaly(TimestampAnomalyKind::Session, row, None, Some(before));
+                }
+            }
+            // An indeterminate transaction does not precede the later ones of its session.
+            if self.columns.outcome[row as usize] == OK {
+                let is_later = last.get(&process).is_none_or(|&before| {
+                    self.columns.commit[before as usize] <= self.columns.commit[row as usize]
+                });
+                if is_later {
+                    last.insert(process, row);
+                }
+            }
+        }
+    }
+
+    /// Checks that each transaction sees those that completed before its invocation.
+    fn check_real_time_order(&mut self, rows: &[u32]) {
+        let mut returned: Vec<u32> =
+            rows.iter().copied().filter(|&row| self.columns.returned[row as usize] != NEVER).collect();
+        returned.sort_unstable_by_key(|&row| self.columns.returned[row as usize]);
+        let mut invoked = rows.to_vec();
+        invoked.sort_unstable_by_key(|&row| self.columns.invoked[row as usize]);
+        let mut latest: Option<u32> = None;
+        let mut index = 0;
+        for row in invoked {
+            while index < returned.len()
+                && self.columns.returned[returned[index] as usize] < self.columns.invoked[row as usize]
+            {
+                let commit = self.columns.commit[returned[index] as usize];
+                if latest.is_none_or(|before| self.columns.commit[before as usize] < commit) {
+                    latest = Some(returned[index]);
+                }
+                index += 1;
+            }
+            if let Some(before) =
+                latest.filter(|&before| self.columns.commit[before as usize] > self.read_timestamp(row))
+            {
+                self.add_anomaly(TimestampAnomalyKind::RealTime, row, None, Some(before));
+            }
+        }
+    }
+}

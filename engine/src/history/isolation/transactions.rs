@@ -1,0 +1,152 @@
+//! Columnar transactions, in the layout of `dscheck.histories.history`.
+
+use std::collections::HashMap;
+
+/// Micro-operation kinds, numbered as in `dscheck.histories.history`.
+pub const READ: u8 = 0;
+pub const WRITE: u8 = 1;
+pub const APPEND: u8 = 2;
+
+/// Outcomes, numbered as in `dscheck.histories.history`.
+pub const OK: u8 = 0;
+pub const FAIL: u8 = 1;
+
+/// The columns passed from Python, with rows in invocation order.
+#[derive(Default)]
+pub struct TransactionColumns {
+    pub process: Vec<i64>,
+    pub outcome: Vec<u8>,
+    pub invoked: Vec<i64>,
+    pub returned: Vec<i64>,
+    /// Micro-operations of row i: `offsets[i]..offsets[i + 1]`.
+    pub offsets: Vec<i64>,
+    pub kind: Vec<u8>,
+    pub key: Vec<i64>,
+    pub value: Vec<i64>,
+    /// Items of compound value i: `items[bounds[i]..bounds[i + 1]]`.
+    pub bounds: Vec<i64>,
+    pub items: Vec<i64>,
+    /// Whether `invoked` and `returned` reflect real-time order.
+    pub has_real_time: bool,
+}
+
+/// A table of transactions in invocation order. Sessions and keys are numbered densely from 0.
+#[derive(Default)]
+pub struct Transactions {
+    /// Row in the history.
+    pub row: Vec<u32>,
+    pub session: Vec<u32>,
+    /// Whether the outcome is ok.
+    pub committed: Vec<bool>,
+    /// Invocation and completion positions; `i64::MAX` if there is no completion.
+    pub invoked: Vec<i64>,
+    pub returned: Vec<i64>,
+    /// Micro-operations of transaction i: `offsets[i]..offsets[i + 1]`.
+    pub offsets: Vec<u32>,
+    pub kind: Vec<u8>,
+    pub key: Vec<u32>,
+    /// Value codes; see `crate::history::reading`.
+    pub value: Vec<i64>,
+}
+
+impl Transactions {
+    pub fn len(&self) -> usize {
+        self.row.len()
+    }
+
+    /// Returns the index range of a transaction's micro-operations.
+    pub fn micro_ops(&self, transaction: usize) -> std::ops::Range<usize> {
+        self.offsets[transaction] as usize..self.offsets[transaction + 1] as usize
+    }
+}
+
+/// A history split into unaborted and aborted transactions, which share key and session ids.
+#[derive(Default)]
+pub struct TransactionHistory {
+    /// Outcome ok or info. The reads of indeterminate transactions are meaningless.
+    pub unaborted: Transactions,
+    /// Outcome fail.
+    pub aborted: Transactions,
+    /// The code of each key, by key id.
+    pub keys: Vec<i64>,
+    /// The code of each process, by session id.
+    pub sessions: Vec<i64>,
+    /// Compound values; see `TransactionColumns::bounds`.
+    pub bounds: Vec<i64>,
+    pub items: Vec<i64>,
+    pub has_real_time: bool,
+}
+
+impl TransactionHistory {
+    /// Returns the items of a list, set or map, and an empty slice for any other code.
+    pub fn items(&self, code: i64) -> &[i64] {
+        let Some(row) = code.checked_sub(crate::history::reading::COMPOUND_BASE) else { return &[] };
+        let (Ok(row), true) = (usize::try_from(row), code < crate::history::reading::ATOM_BASE) else {
+            return &[];
+        };
+        match (self.bounds.get(row), self.bounds.get(row + 1)) {
+            (Some(&from), Some(&to)) => self.items.get(from as usize..to as usize).unwrap_or(&[]),
+            _ => &[],
+        }
+    }
+}
+
+/// Splits the columns into unaborted and aborted transactions. Fails if they are malformed.
+pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistory, &'static str> {
+    let rows = columns.process.len();
+    let lengths = [columns.outcome.len(), columns.invoked.len(), columns.returned.len()];
+    let micro_op_count = columns.kind.len();
+    if lengths != [rows; 3] || columns.offsets.len() != rows + 1 || rows >= u32::MAX as usize {
+        return Err("the columns of a history have different lengths");
+    }
+    let offsets_valid = columns.offsets.windows(2).all(|pair| 0 <= pair[0] && pair[0] <= pair[1]);
+    if columns.key.len() != micro_op_count || columns.value.len() != micro_op_count || !offsets_valid {
+        return Err("the columns of micro-operations have different lengths");
+    }
+    if columns.offsets.last().is_some_and(|&last| last as usize > micro_op_count)
+        || micro_op_count >= u32::MAX as usize
+    {
+        return Err("there are fewer micro-operations than transactions say");
+    }
+    let mut history =
+        TransactionHistory { has_real_time: columns.has_real_time, ..TransactionHistory::default() };
+    let mut keys = DenseIds::default();
+    let mut sessions = DenseIds::default();
+    for row in 0..rows {
+        let table = if columns.outcome[row] == FAIL { &mut history.aborted } else { &mut history.unaborted };
+        table.row.push(row as u32);
+        table.session.push(sessions.intern(columns.process[row]));
+        table.committed.push(columns.outcome[row] == OK);
+        table.invoked.push(columns.invoked[row]);
+        table.returned.push(columns.returned[row]);
+        table.offsets.push(table.kind.len() as u32);
+        let micro_ops = columns.offsets[row] as usize..columns.offsets[row + 1] as usize;
+        table.kind.extend_from_slice(&columns.kind[micro_ops.clone()]);
+        table.key.extend(columns.key[micro_ops.clone()].iter().map(|&code| keys.intern(code)));
+        table.value.extend_from_slice(&columns.value[micro_ops]);
+    }
+    for table in [&mut history.unaborted, &mut history.aborted] {
+        table.offsets.push(table.kind.len() as u32);
+    }
+    history.keys = keys.codes;
+    history.sessions = sessions.codes;
+    history.bounds = columns.bounds;
+    history.items = columns.items;
+    Ok(history)
+}
+
+/// Assigns consecutive ids to codes.
+#[derive(Default)]
+struct DenseIds {
+    codes: Vec<i64>,
+    ids: HashMap<i64, u32>,
+}
+
+impl DenseIds {
+    fn intern(&mut self, code: i64) -> u32 {
+        *self.ids.entry(code).or_insert_with(|| {
+            self.codes.push(code);
+            self.codes.len() as u32 - 1
+        })
+    }
+}

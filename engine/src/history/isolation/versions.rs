@@ -1,0 +1,131 @@
+//! Infers the version order of registers from read-modify-write chains (Adya 1999; "mini-transactions", MTC,
+//! ICDE 2025).
+//!
+//! A transaction that reads a version of a key and writes that key installs a later version.
+
+use super::facts::Facts;
+use super::inference::{Anomaly, AnomalyKind, Coverage, Inference};
+use super::observed_lists::add_anti_dependencies;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::FastMap;
+
+/// Infers dependencies from reads-from. They are complete for each key whose versions form one chain.
+pub fn infer_dependencies(facts: &Facts, budget: &Budget) -> Result<Inference, StopReason> {
+    let key_count = facts.writers.len();
+    let mut ordered_pairs: Vec<Vec<(u32, u32)>> = vec![Vec::new(); key_count];
+    for &(key, earlier, later) in &facts.version_order {
+        ordered_pairs[key as usize].push((earlier, later));
+    }
+    let mut writes: Vec<(u32, u32)> = Vec::new();
+    for (key, writers) in (0u32..).zip(&facts.writers) {
+        writes.extend(writers.iter().map(|&writer| (writer, key)));
+    }
+    writes.sort_unstable();
+    let mut readers: Vec<Vec<(u32, u32)>> = vec![Vec::new(); key_count];
+    for read in &facts.reads {
+        readers[read.key as usize].push((read.writer, read.reader));
+        if writes.binary_search(&(read.reader, read.key)).is_ok() && read.writer != read.reader {
+            ordered_pairs[read.key as usize].push((read.writer, read.reader));
+        }
+        budget.tick(1)?;
+    }
+    let mut inference = Inference::new(Facts { version_order: Vec::new(), ..facts.clone() }, Vec::new());
+    inference.coverage = Coverage { keys: key_count as u32, ..Coverage::default() };
+    for read in &facts.reads {
+        inference.add_wr(read.key, read.writer, read.reader);
+    }
+    inference.is_partially_ordered = vec![false; key_count];
+    for key in 0..key_count {
+        let (pairs, readers) = (&mut ordered_pairs[key], &mut readers[key]);
+        pairs.sort_unstable();
+        pairs.dedup();
+        readers.sort_unstable();
+        readers.dedup();
+        budget.tick((pairs.len() + readers.len()) as u64)?;
+        infer_key_dependencies(key as u32, facts, pairs, readers, &mut inference);
+    }
+    Ok(inference)
+}
+
+/// Adds the version order and dependencies of one key, whose versions may be totally or partially ordered.
+fn infer_key_dependencies(
+    key: u32,
+    facts: &Facts,
+    pairs: &[(u32, u32)],
+    readers: &[(u32, u32)],
+    inference: &mut Inference,
+) {
+    let writers = &facts.writers[key as usize];
+    match find_chain(writers, pairs) {
+        Some(order) if order.len() == writers.len() => {
+            let mut next: FastMap<u32, u32> = FastMap::default();
+            for (&later, earlier) in order.iter().zip(std::iter::once(0).chain(order.iter().copied())) {
+                inference.add_inferred_ww(key, earlier, later);
+                inference.facts.version_order.push((key, earlier, later));
+                next.insert(earlier, later);
+            }
+            for (source, reader) in readers {
+                if let Some(&writer) = next.get(source) {
+                    inference.add_rw(key, *reader, writer);
+                }
+            }
+            return;
+        }
+        Some(_) => inference.coverage.partially_ordered_keys += u32::from(writers.len() > 1),
+        None => {
+            let rows = [facts.row[pairs[0].1 as usize], facts.row[pairs[pairs.len() - 1].1 as usize]];
+            inference.anomalies.push(Anomaly::new(AnomalyKind::CyclicVersions, key, 0, 0, rows));
+        }
+    }
+    inference.is_partially_ordered[key as usize] = true;
+    inference.facts.version_order.extend(pairs.iter().map(|&(earlier, later)| (key, earlier, later)));
+    for &(earlier, later) in pairs {
+        inference.add_inferred_ww(key, earlier, later);
+    }
+    let later = |version: u32| {
+        let from = pairs.partition_point(|&(earlier, _)| earlier < version);
+        pairs[from..].iter().take_while(move |&&(earlier, _)| earlier == version).map(|&(_, later)| later)
+    };
+    for versions in readers.chunk_by(|a, b| a.0 == b.0) {
+        let version_readers: Vec<u32> = versions.iter().map(|&(_, reader)| reader).collect();
+        let mut overwriters: Vec<u32> = later(versions[0].0).collect();
+        if versions[0].0 == 0 {
+            let mut non_first: Vec<u32> =
+                pairs.iter().filter(|pair| pair.0 != 0).map(|pair| pair.1).collect();
+            non_first.sort_unstable();
+            overwriters =
+                writers.iter().copied().filter(|writer| non_first.binary_search(writer).is_err()).collect();
+        }
+        overwriters.sort_unstable();
+        overwriters.dedup();
+        add_anti_dependencies(key, &version_readers, &overwriters, inference);
+    }
+}
+
+/// Returns the longest prefix of the version order that `pairs` determines uniquely, or `None` if `pairs` is
+/// cyclic.
+fn find_chain(writers: &[u32], pairs: &[(u32, u32)]) -> Option<Vec<u32>> {
+    let mut in_degrees: FastMap<u32, usize> = writers.iter().map(|&writer| (writer, 0)).collect();
+    for (_, later) in pairs.iter().filter(|pair| pair.0 != 0) {
+        *in_degrees.entry(*later).or_default() += 1;
+    }
+    let mut ready: Vec<u32> =
+        in_degrees.iter().filter(|&(_, &count)| count == 0).map(|(&writer, _)| writer).collect();
+    let (mut order, mut visited_count, mut is_chain) = (Vec::new(), 0, true);
+    while let Some(writer) = ready.pop() {
+        is_chain &= ready.is_empty();
+        visited_count += 1;
+        if is_chain {
+            order.push(writer);
+        }
+        let start = pairs.partition_point(|&(earlier, _)| earlier < writer);
+        for (_, later) in pairs[start..].iter().take_while(|pair| pair.0 == writer) {
+            let count = in_degrees.entry(*later).or_default();
+            *count = count.saturating_sub(1);
+            if *count == 0 {
+                ready.push(*later);
+            }
+        }
+    }
+    (visited_count == in_degrees.len()).then_some(order)
+}

@@ -1,0 +1,132 @@
+//! Read atomic: a transaction sees all or none of another's writes (Bailis et al., SIGMOD 2014).
+
+use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys, by_reader};
+use crate::history::isolation::facts::Read;
+
+const NONE: u32 = u32::MAX;
+
+/// Emits t2 -> t1 for each read of a key from t1 and each other writer t2 of that key that the reader read
+/// from or follows in the base order. The reads-from part takes O(n^1.5).
+pub fn saturate(
+    facts: &Facts,
+    written_keys: &WrittenKeys,
+    base: BaseOrder,
+    budget: &Budget,
+    sink: &mut impl EdgeSink,
+) -> Result<(), StopReason> {
+    let mut first_reads = vec![(NONE, NONE); facts.writers.len()];
+    let mut last_readers = vec![NONE; facts.count];
+    for reads in by_reader(facts) {
+        budget.check()?;
+        let reader = reads[0].reader;
+        for index in (0..reads.len() as u32).rev() {
+            first_reads[reads[index as usize].key as usize] = (reader, index);
+        }
+        for read in reads {
+            if read.writer != 0 && last_readers[read.writer as usize] != reader {
+                last_readers[read.writer as usize] = reader;
+                emit_for_visible_writer(reads, read.writer, &first_reads, written_keys, sink);
+            }
+        }
+    }
+    if base != BaseOrder::None {
+        emit_for_sessions(facts, written_keys, budget, sink)?;
+    }
+    if base == BaseOrder::RealTime && facts.has_real_time {
+        emit_for_real_time(facts, budget, sink)?;
+    }
+    Ok(())
+}
+
+/// Orders `other`, which the reader saw, before the writer of each read of a key that `other` wrote.
+fn emit_for_visible_writer(
+    reads: &[Read],
+    other: u32,
+    first_reads: &[(u32, u32)],
+    written_keys: &WrittenKeys,
+    sink: &mut impl EdgeSink,
+) {
+    let reader = reads[0].reader;
+    let keys = written_keys.keys(other);
+    let mut emit_edge = |read: &Read| {
+        if read.writer != other {
+            sink.add_edge(other, read.writer, EdgeReason::Overwritten { reader, key: read.key });
+        }
+    };
+    if keys.len() < reads.len() {
+        for &key in keys.iter().filter(|&&key| first_reads[key as usize].0 == reader) {
+            // The key may be read again from another writer, which needs an edge too.
+            let start = first_reads[key as usize].1 as usize;
+            reads[start..].iter().filter(|read| read.key == key).for_each(&mut emit_edge);
+        }
+    } else {
+        reads.iter().filter(|read| written_keys.contains(other, read.key)).for_each(emit_edge);
+    }
+}
+
+/// Emits the edges for a reader's session predecessors. Only the last writer of a key needs one, because the
+/// earlier writers precede it.
+fn emit_for_sessions(
+    facts: &Facts,
+    written_keys: &WrittenKeys,
+    budget: &Budget,
+    sink: &mut impl EdgeSink,
+) -> Result<(), StopReason> {
+    let mut read_offsets = vec![0usize; facts.count + 1];
+    for read in &facts.reads {
+        read_offsets[read.reader as usize + 1] += 1;
+    }
+    for index in 0..facts.count {
+        read_offsets[index + 1] += read_offsets[index];
+    }
+    let mut last_writers = vec![(NONE, 0u32); facts.writers.len()];
+    for (session, session_id) in facts.sessions.iter().zip(0u32..) {
+        for &txn in session {
+            budget.check()?;
+            for read in &facts.reads[read_offsets[txn as usize]..read_offsets[txn as usize + 1]] {
+                let (writer_session, other) = last_writers[read.key as usize];
+                if writer_session == session_id && other != read.writer {
+                    sink.add_edge(other, read.writer, EdgeReason::Overwritten { reader: txn, key: read.key });
+                }
+            }
+            for &key in written_keys.keys(txn) {
+                last_writers[key as usize] = (session_id, txn);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Emits the edges for writers that completed before the reader's invocation, unless they already precede
+/// the read's writer in real time.
+fn emit_for_real_time(facts: &Facts, budget: &Budget, sink: &mut impl EdgeSink) -> Result<(), StopReason> {
+    let completions: Vec<Vec<(i64, u32)>> = facts
+        .writers
+        .iter()
+        .map(|writers| {
+            let mut key_completions: Vec<(i64, u32)> =
+                writers.iter().map(|&writer| (facts.returned[writer as usize], writer)).collect();
+            key_completions.sort_unstable();
+            key_completions
+        })
+        .collect();
+    for read in &facts.reads {
+        budget.check()?;
+        let (writer, reader) = (read.writer as usize, read.reader as usize);
+        let key_completions = &completions[read.key as usize];
+        let end = key_completions.partition_point(|&(returned, _)| returned < facts.invoked[reader]);
+        for &(returned, other) in key_completions[..end].iter().rev() {
+            if returned < facts.invoked[writer] {
+                break;
+            }
+            if other != read.writer {
+                let reason = EdgeReason::Overwritten { reader: read.reader, key: read.key };
+                sink.add_edge(other, read.writer, reason);
+                if facts.invoked[other as usize] > facts.returned[writer] {
+                    break; // already a cycle
+                }
+            }
+        }
+    }
+    Ok(())
+}

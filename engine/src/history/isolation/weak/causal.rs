@@ -1,0 +1,130 @@
+//! Transactional causal consistency with vector clocks, in O(n k) for k sessions.
+
+use super::base::emit_base_edges;
+use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason};
+use crate::history::isolation::facts::Read;
+use crate::history::isolation::vector_clocks::{NO_CHAIN, compute_vector_clocks};
+use crate::util::digraph::Digraph;
+
+/// Emits t2 -> t1 for each read of a key from t1 and each other writer t2 of that key that causally precedes
+/// the reader but not t1. Emits nothing if the causal order is cyclic, because its own edges then show the
+/// violation.
+pub fn saturate(
+    facts: &Facts,
+    base: BaseOrder,
+    budget: &Budget,
+    sink: &mut impl EdgeSink,
+) -> Result<(), StopReason> {
+    let Some(clocks) = CausalClocks::new(facts, base, budget)? else { return Ok(()) };
+    let scan_limit = 2 * clocks.width.max(8);
+    let mut writers_by_key: Vec<Option<WritersBySession>> = vec![None; facts.writers.len()];
+    let mut last_emitted = vec![(u32::MAX, 0u32); clocks.width];
+    for (read, read_index) in facts.reads.iter().zip(0u32..) {
+        budget.check()?;
+        let writers = &facts.writers[read.key as usize];
+        if writers.len() <= scan_limit {
+            clocks.emit_by_scan(read, writers, read_index, &mut last_emitted, sink);
+        } else {
+            let by_session =
+                writers_by_key[read.key as usize].get_or_insert_with(|| clocks.group_by_session(writers));
+            clocks.emit_by_binary_search(read, by_session, sink);
+        }
+    }
+    Ok(())
+}
+
+/// The writers of a key as (session, writers in session order).
+type WritersBySession = Vec<(u32, Vec<u32>)>;
+
+/// Returns the graph of the base order and reads-from, without transitive edges.
+pub fn build_causal_graph(facts: &Facts, base: BaseOrder) -> Digraph {
+    let mut edges = Vec::with_capacity(facts.reads.len() + 2 * facts.count);
+    let node_count =
+        emit_base_edges(facts, base, &mut |before, after, _: EdgeReason| edges.push((before, after)));
+    edges.extend(facts.reads.iter().filter(|read| read.writer != 0).map(|read| (read.writer, read.reader)));
+    Digraph::new(node_count, &edges)
+}
+
+/// Per transaction: the length of each session's prefix in its causal past, itself included.
+struct CausalClocks {
+    width: usize,
+    rows: Vec<u32>,
+    /// Per transaction: (session, zero-based position in it).
+    positions: Vec<(u32, u32)>,
+}
+
+impl CausalClocks {
+    fn new(facts: &Facts, base: BaseOrder, budget: &Budget) -> Result<Option<CausalClocks>, StopReason> {
+        let graph = build_causal_graph(facts, base);
+        let Some(order) = graph.topological_order() else { return Ok(None) };
+        let width = facts.sessions.len();
+        let mut positions = vec![(NO_CHAIN, 0); facts.count];
+        for (session, session_id) in facts.sessions.iter().zip(0u32..) {
+            for (&txn, position) in session.iter().zip(0u32..) {
+                positions[txn as usize] = (session_id, position);
+            }
+        }
+        let rows = compute_vector_clocks(&graph, &order, width, &positions, budget)?;
+        Ok(Some(CausalClocks { width, rows, positions }))
+    }
+
+    fn row(&self, node: u32) -> &[u32] {
+        &self.rows[node as usize * self.width..(node as usize + 1) * self.width]
+    }
+
+    /// Scans all writers of the key, latest first. One edge per session suffices.
+    fn emit_by_scan(
+        &self,
+        read: &Read,
+        writers: &[u32],
+        read_index: u32,
+        last_emitted: &mut [(u32, u32)],
+        sink: &mut impl EdgeSink,
+    ) {
+        let (reader_clock, writer_clock) = (self.row(read.reader), self.row(read.writer));
+        for &other in writers.iter().rev() {
+            let (session, position) = self.positions[other as usize];
+            let session = session as usize;
+            if position < reader_clock[session]
+                && position >= writer_clock[session]
+                && other != read.reader
+                && last_emitted[session].0 != read_index
+            {
+                last_emitted[session] = (read_index, other);
+                sink.add_edge(
+                    other,
+                    read.writer,
+                    EdgeReason::Overwritten { reader: read.reader, key: read.key },
+                );
+            }
+        }
+    }
+
+    fn group_by_session(&self, writers: &[u32]) -> WritersBySession {
+        let mut sorted: Vec<u32> = writers.to_vec();
+        sorted.sort_unstable_by_key(|&writer| self.positions[writer as usize]);
+        sorted
+            .chunk_by(|&a, &b| self.positions[a as usize].0 == self.positions[b as usize].0)
+            .map(|group| (self.positions[group[0] as usize].0, group.to_vec()))
+            .collect()
+    }
+
+    fn emit_by_binary_search(&self, read: &Read, by_session: &[(u32, Vec<u32>)], sink: &mut impl EdgeSink) {
+        let (reader_clock, writer_clock) = (self.row(read.reader), self.row(read.writer));
+        for (session, writers) in by_session {
+            let (until, from) = (reader_clock[*session as usize], writer_clock[*session as usize]);
+            if until <= from {
+                continue;
+            }
+            let end = writers.partition_point(|&writer| self.positions[writer as usize].1 < until);
+            let latest = writers[..end].iter().rev().find(|&&writer| writer != read.reader);
+            if let Some(&other) = latest.filter(|&&other| self.positions[other as usize].1 >= from) {
+                sink.add_edge(
+                    other,
+                    read.writer,
+                    EdgeReason::Overwritten { reader: read.reader, key: read.key },
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Checker for the levels up to causal consistency, by saturating the commit order and testing it for cycles.
+//!
+//! Follows "AWDIT: An Optimal Weak Database Isolation Tester" (Møldrup and Pavlogiannis, PLDI 2025), with the
+//! axioms of Biswas and Enea (OOPSLA 2019). If t3 reads a key from t1 and another writer t2 of that key is
+//! visible to t3, then t2 must commit before t1. A level holds if and only if these edges, reads-from, the
+//! base order and the known version order are acyclic. The rules are Horn clauses over one order, so the
+//! least solution decides.
+
+mod atomic;
+mod base;
+mod causal;
+mod monotonic;
+mod witness;
+mod written_keys;
+
+pub use base::BaseOrder;
+pub use witness::CommitEdge;
+
+use super::facts::Facts;
+use super::subset::restrict;
+use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
+use crate::util::minimization::minimize_by_chunks;
+pub use base::emit_base_edges;
+use written_keys::WrittenKeys;
+
+/// A weak isolation level. Each variant states which transactions must be visible to a read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum WeakLevel {
+    /// Read committed (Adya's PL-2): none.
+    Committed,
+    /// Monotonic atomic view (read committed in AWDIT): those that the reader read from earlier.
+    Monotonic,
+    /// Read atomic: those that the reader reads from, and its predecessors in the base order.
+    Atomic,
+    /// Causal consistency: the transitive closure of the above.
+    Causal,
+}
+
+/// The reason why one transaction must commit before another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EdgeReason {
+    Session,
+    RealTime,
+    /// The target read what the source wrote to the key.
+    ReadsFrom {
+        key: u32,
+    },
+    /// The source's version is known to precede the target's.
+    VersionOrder {
+        key: u32,
+    },
+    /// The source's write of the key is visible to `reader`, which read the key from the target.
+    Overwritten {
+        reader: u32,
+        key: u32,
+    },
+    /// The budget ran out before the reason was found.
+    Unknown,
+}
+
+/// A consumer of edges. Real-time nodes are numbered from `Facts::count`.
+pub trait EdgeSink {
+    fn add_edge(&mut self, before: u32, after: u32, reason: EdgeReason);
+}
+
+impl<F: FnMut(u32, u32, EdgeReason)> EdgeSink for F {
+    fn add_edge(&mut self, before: u32, after: u32, reason: EdgeReason) {
+        self(before, after, reason);
+    }
+}
+
+/// A cycle, and whether every transaction in it is needed.
+pub type WeakWitness = (Vec<CommitEdge>, bool);
+
+/// Checks a level and returns a witness if it is violated.
+///
+/// If the budget runs out after a cycle is found, the witness is still returned, but may be non-minimal or
+/// lack reasons.
+pub fn check(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<Option<WeakWitness>, StopReason> {
+    let Some(nodes) = find_cycle(facts, level, base, budget)? else { return Ok(None) };
+    budget.start_grace_period();
+    let cycle = [nodes];
+    let Some(steps) =
+        witness::explain_cycles(facts, level, base, budget, &cycle).ok().and_then(|mut cycles| cycles.pop())
+    else {
+        return Ok(Some((witness::unexplained_cycle(facts, &cycle[0]), false)));
+    };
+    let minimized = minimize_witness(facts, level, base, budget, cycle_transactions(&steps));
+    Ok(Some(minimized.map_or((steps, false), |minimized| (minimized, true))))
+}
+
+/// Returns the cycles that one pass finds; none if the level holds.
+pub fn find_disjoint_cycles(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<Vec<Vec<CommitEdge>>, StopReason> {
+    let (node_count, edges) = collect_edges(facts, level, base, budget)?;
+    let mut cycles: Vec<Vec<u32>> =
+        edges.iter().filter(|edge| edge.1 == 0).map(|&(before, _)| vec![before, 0]).collect();
+    if cycles.is_empty() {
+        cycles = Digraph::new(node_count, &edges).find_disjoint_cycles();
+    }
+    witness::explain_cycles(facts, level, base, budget, &cycles)
+}
+
+/// Returns a cycle over a minimal violating subset of `core`, or `None` if the budget runs out or `core`
+/// does not violate the level on its own.
+fn minimize_witness(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+    mut core: Vec<u32>,
+) -> Option<Vec<CommitEdge>> {
+    let is_violated =
+        |kept: &[u32]| find_cycle(&restrict(facts, kept), level, base, budget).map(|cycle| cycle.is_some());
+    if !is_violated(&core).ok()? {
+        return None;
+    }
+    minimize_by_chunks(&mut core, is_violated).ok()?;
+    let core_facts = restrict(facts, &core);
+    let nodes = find_cycle(&core_facts, level, base, budget).ok()??;
+    let mut steps = witness::explain_cycles(&core_facts, level, base, budget, &[nodes]).ok()?.pop()?;
+    core.sort_unstable();
+    core.insert(0, 0);
+    steps.iter_mut().for_each(|step| step.renumber(&core));
+    Some(steps)
+}
+
+/// Returns the nodes of a cycle in the commit order, if there is one.
+fn find_cycle(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<Option<Vec<u32>>, StopReason> {
+    let (node_count, edges) = collect_edges(facts, level, base, budget)?;
+    Ok(match edges.iter().find(|edge| edge.1 == 0) {
+        Some(&(before, _)) => Some(vec![before, 0]),
+        None => Digraph::new(node_count, &edges).find_short_cycle(),
+    })
+}
+
+/// Returns the number of nodes and the edges of the saturated commit order.
+fn collect_edges(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+) -> Result<(usize, Vec<(u32, u32)>), StopReason> {
+    let mut edges: Vec<(u32, u32)> = Vec::with_capacity(facts.reads.len() * 2 + facts.count);
+    let mut collect = |before: u32, after: u32, _: EdgeReason| edges.push((before, after));
+    let node_count = emit_edges(facts, level, base, budget, &mut collect)?;
+    Ok((node_count, edges))
+}
+
+/// Returns the transactions that a cycle mentions, sorted and without the initial one.
+pub fn cycle_transactions(cycle: &[CommitEdge]) -> Vec<u32> {
+    let mut transactions: Vec<u32> =
+        cycle.iter().flat_map(CommitEdge::transactions).filter(|&txn| txn != 0).collect();
+    transactions.sort_unstable();
+    transactions.dedup();
+    transactions
+}
+
+/// Emits all edges of a level and returns the number of nodes.
+fn emit_edges(
+    facts: &Facts,
+    level: WeakLevel,
+    base: BaseOrder,
+    budget: &Budget,
+    sink: &mut impl EdgeSink,
+) -> Result<usize, StopReason> {
+    let node_count =
+        emit_base_edges(facts, if level == WeakLevel::Causal { base.with_sessions() } else { base }, sink);
+    for read in facts.reads.iter().filter(|read| read.writer != 0) {
+        sink.add_edge(read.writer, read.reader, EdgeReason::ReadsFrom { key: read.key });
+    }
+    for &(key, earlier, later) in facts.version_order.iter().filter(|edge| edge.1 != 0) {
+        sink.add_edge(earlier, later, EdgeReason::VersionOrder { key });
+    }
+    match level {
+        WeakLevel::Committed => {}
+        WeakLevel::Monotonic => monotonic::saturate(facts, &WrittenKeys::new(facts), budget, sink)?,
+        WeakLevel::Atomic => atomic::saturate(facts, &WrittenKeys::new(facts), base, budget, sink)?,
+        WeakLevel::Causal => causal::saturate(facts, base.with_sessions(), budget, sink)?,
+    }
+    Ok(node_count)
+}
+
+/// Groups the reads by reader.
+fn by_reader(facts: &Facts) -> impl Iterator<Item = &[super::facts::Read]> {
+    facts.reads.chunk_by(|a, b| a.reader == b.reader)
+}

@@ -1,0 +1,52 @@
+//! Bags (unordered queues). A take may return any value, so only empty results constrain the order.
+
+use super::gaps::Gaps;
+use super::values::{Value, Values};
+use crate::history::linearizability::verdict::{Rule, Verdict};
+
+/// Checks that every operation with an empty result overlaps a gap outside all presence intervals, in O(n).
+///
+/// This condition suffices for the empty results of every collection: in such a gap, each value can be
+/// already taken, not yet put, or both put and taken.
+pub fn check(values: &Values) -> Verdict {
+    let mut gaps = Gaps::new(values.end);
+    if !values.empty_results.is_empty() {
+        for value in values.values.iter().filter(|value| value.has_presence_interval()) {
+            gaps.cover(value.put_window.to, value.take_window.from);
+        }
+    }
+    for &op_index in &values.empty_results {
+        let operation = &values.operations[op_index as usize];
+        if gaps.next_free(operation.invoked) >= operation.returned.min(values.end) {
+            let mut rows = vec![op_index];
+            let present = values.values.iter().filter(|value| value.has_presence_interval());
+            rows.extend(find_cover(present, operation.invoked, operation.returned.min(values.end)));
+            return values.violation(Rule::Empty, &rows);
+        }
+    }
+    Verdict::Accepted
+}
+
+/// Returns the puts of a greedy cover of the gaps `from..to` by presence intervals.
+pub fn find_cover<'a>(candidates: impl Iterator<Item = &'a Value>, from: u32, to: u32) -> Vec<u32> {
+    let mut candidates: Vec<&Value> = candidates.collect();
+    candidates.sort_unstable_by_key(|value| value.put_window.to);
+    let mut candidates = candidates.into_iter().peekable();
+    let (mut puts, mut position) = (Vec::new(), from);
+    while position < to {
+        let mut longest: Option<&Value> = None;
+        while let Some(value) = candidates.next_if(|value| value.put_window.to <= position) {
+            if longest.is_none_or(|longest| longest.take_window.from < value.take_window.from) {
+                longest = Some(value);
+            }
+        }
+        match longest {
+            Some(value) if value.take_window.from > position => {
+                puts.push(value.put);
+                position = value.take_window.from;
+            }
+            _ => break,
+        }
+    }
+    puts
+}

@@ -1,0 +1,209 @@
+//! Linearizability of a Boolean state: the membership of one set element, or whether a lock is held.
+//!
+//! Successful puts and takes alternate. Every other operation needs a point at which the state has a given
+//! value. A greedy sweep linearizes lazily: only when an operation completes without having taken effect does
+//! it apply the flips needed, choosing the operations with the earliest completion first and optional ones
+//! last. Deferring a flip, or using the operation with the earlier deadline, never rules out a linearization.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use crate::history::linearizability::history::{CodeIds, OPEN, Operation, Response, Role};
+use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
+
+/// The effect that an operation must have on the state.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Requirement {
+    /// Changes the state to this value from the opposite one.
+    Flip(bool),
+    /// Changes the state to this value, unless it already has it.
+    Ensure(bool),
+    /// Observes this value.
+    Observe(bool),
+    /// Like `Ensure`, but may never happen.
+    MaybeEnsure(bool),
+    None,
+}
+
+fn requirement_of(operation: &Operation) -> Requirement {
+    let target = operation.role == Role::Put;
+    match (operation.role, operation.response) {
+        (Role::Read, Response::True) => Requirement::Observe(true),
+        (Role::Read, Response::False) => Requirement::Observe(false),
+        (Role::Read | Role::CompareAndSet | Role::Scan, _) => Requirement::None,
+        (_, Response::Pending) => Requirement::MaybeEnsure(target),
+        (_, Response::Done) => Requirement::Ensure(target),
+        (_, Response::True) => Requirement::Flip(target),
+        (_, Response::False) => Requirement::Observe(target),
+    }
+}
+
+/// Checks each element of a set independently, in O(n log n).
+pub fn check_set(operations: &[Operation]) -> Verdict {
+    let mut element_ids = CodeIds::with_capacity(operations.len() / 2);
+    let mut elements: Vec<Vec<Operation>> = Vec::new();
+    for operation in operations {
+        let element_id = element_ids.intern(operation.value);
+        if element_id == elements.len() {
+            elements.push(Vec::new());
+        }
+        elements[element_id].push(*operation);
+    }
+    let mut verdict = Verdict::Accepted;
+    for element in &elements {
+        let unreported =
+            element.iter().find(|operation| matches!(requirement_of(operation), Requirement::Ensure(_)));
+        let has_put_and_take =
+            [Role::Put, Role::Take].iter().all(|&role| element.iter().any(|other| other.role == role));
+        match unreported {
+            Some(operation) if has_put_and_take => {
+                verdict = Verdict::NotApplicable(Unsupported::UnreportedResult, vec![operation.row])
+            }
+            _ => {
+                if let Some(violation) = BooleanSweep::new(element).find_violation() {
+                    return violation;
+                }
+            }
+        }
+    }
+    verdict
+}
+
+/// Checks a lock in O(n log n).
+pub fn check_lock(operations: &[Operation]) -> Verdict {
+    let normalize = |operation: &Operation| {
+        let response = if operation.response == Response::Done { Response::True } else { operation.response };
+        Operation { response, ..*operation }
+    };
+    let changes: Vec<Operation> = operations.iter().map(normalize).collect();
+    BooleanSweep::new(&changes).find_violation().unwrap_or(Verdict::Accepted)
+}
+
+struct BooleanSweep<'a> {
+    operations: &'a [Operation],
+    state: bool,
+    linearized: Vec<bool>,
+    /// Per target state: the open `Flip` operations, earliest completion first.
+    required_flips: [BinaryHeap<Reverse<(u32, u32)>>; 2],
+    /// Per target state: the open operations that can flip the state but need not.
+    optional_flips: [Vec<u32>; 2],
+    /// Per state: the open operations that are satisfied as soon as it holds.
+    waiting: [Vec<u32>; 2],
+}
+
+impl<'a> BooleanSweep<'a> {
+    fn new(operations: &'a [Operation]) -> BooleanSweep<'a> {
+        BooleanSweep {
+            operations,
+            state: false,
+            linearized: vec![false; operations.len()],
+            required_flips: [BinaryHeap::new(), BinaryHeap::new()],
+            optional_flips: [Vec::new(), Vec::new()],
+            waiting: [Vec::new(), Vec::new()],
+        }
+    }
+
+    fn find_violation(mut self) -> Option<Verdict> {
+        let mut events: Vec<(u32, u32, bool)> = Vec::with_capacity(2 * self.operations.len());
+        for (op_index, operation) in (0_u32..).zip(self.operations) {
+            events.push((operation.invoked, op_index, false));
+            if !operation.is_pending() {
+                events.push((operation.returned, op_index, true));
+            }
+        }
+        events.sort_unstable();
+        for (_, op_index, is_return) in events {
+            if is_return {
+                if !self.on_completion(op_index) {
+                    return Some(self.violation(op_index));
+                }
+            } else {
+                self.on_invocation(op_index);
+            }
+        }
+        None
+    }
+
+    fn on_invocation(&mut self, op_index: u32) {
+        let operation = &self.operations[op_index as usize];
+        match requirement_of(operation) {
+            Requirement::Flip(state) => {
+                self.required_flips[usize::from(state)].push(Reverse((operation.returned, op_index)))
+            }
+            Requirement::MaybeEnsure(state) => self.optional_flips[usize::from(state)].push(op_index),
+            Requirement::Ensure(state) | Requirement::Observe(state) if self.state == state => {
+                self.linearized[op_index as usize] = true
+            }
+            Requirement::Ensure(state) => {
+                self.optional_flips[usize::from(state)].push(op_index);
+                self.waiting[usize::from(state)].push(op_index);
+            }
+            Requirement::Observe(state) => self.waiting[usize::from(state)].push(op_index),
+            Requirement::None => self.linearized[op_index as usize] = true,
+        }
+    }
+
+    /// Linearizes a completing operation if necessary. Returns false if that is impossible.
+    fn on_completion(&mut self, op_index: u32) -> bool {
+        if self.linearized[op_index as usize] {
+            return true;
+        }
+        match requirement_of(&self.operations[op_index as usize]) {
+            Requirement::Flip(state) => {
+                if self.state == state && !self.flip() {
+                    return false;
+                }
+                self.linearized[op_index as usize] = true;
+                self.set_state(state);
+                true
+            }
+            Requirement::Ensure(_) | Requirement::Observe(_) => self.flip(),
+            Requirement::MaybeEnsure(_) | Requirement::None => true,
+        }
+    }
+
+    /// Flips the state with the most urgent open operation. Returns false if there is none.
+    fn flip(&mut self) -> bool {
+        let state = !self.state;
+        let index = usize::from(state);
+        while let Some(Reverse((_, op_index))) = self.required_flips[index].pop() {
+            if !std::mem::replace(&mut self.linearized[op_index as usize], true) {
+                self.set_state(state);
+                return true;
+            }
+        }
+        while let Some(op_index) = self.optional_flips[index].pop() {
+            if !std::mem::replace(&mut self.linearized[op_index as usize], true) {
+                self.set_state(state);
+                return true;
+            }
+        }
+        false
+    }
+
+    fn set_state(&mut self, state: bool) {
+        self.state = state;
+        for op_index in self.waiting[usize::from(state)].drain(..) {
+            self.linearized[op_index as usize] = true;
+        }
+    }
+
+    /// Reports the operation that cannot be linearized, followed by the last operations invoked before its
+    /// completion.
+    fn violation(&self, op_index: u32) -> Verdict {
+        const MAX_CONTEXT_ROWS: usize = 12;
+        let operation = &self.operations[op_index as usize];
+        let state = match requirement_of(operation) {
+            Requirement::Flip(state) => !state,
+            Requirement::Ensure(state) | Requirement::MaybeEnsure(state) | Requirement::Observe(state) => {
+                state
+            }
+            Requirement::None => false,
+        };
+        let earlier = self.operations.iter().filter(|other| other.invoked < operation.returned.min(OPEN - 1));
+        let mut rows: Vec<u32> = earlier.map(|other| other.row).filter(|&row| row != operation.row).collect();
+        rows.drain(..rows.len().saturating_sub(MAX_CONTEXT_ROWS));
+        rows.insert(0, operation.row);
+        Verdict::Violated(if state { Rule::Absent } else { Rule::Present }, rows)
+    }
+}

@@ -1,0 +1,201 @@
+//! Linearizability of stacks, by removing values from the bottom up (Lee and Mathur 2025, section 5).
+//!
+//! The stack can be empty in any gap outside all presence intervals. Between two such gaps, one value is at
+//! the bottom throughout: it is put in the first, taken in the second, and each peek at it overlaps a gap
+//! where no other value is present. Any such value can be removed, because the history is linearizable if and
+//! only if the remainder is. Removal uncovers new gaps, and the process repeats. A value without a presence
+//! interval is pushed and popped at a single point.
+
+use super::bag;
+use super::coverage::CoverageTree;
+use super::stabbing::StabbingTree;
+use super::values::{Value, Values, Window};
+use crate::history::linearizability::verdict::{Rule, Verdict};
+
+/// Checks a stack in O(n log n).
+pub fn check(values: &Values) -> Verdict {
+    match bag::check(values) {
+        Verdict::Accepted => StackChecker::new(values).run(),
+        violation => violation,
+    }
+}
+
+const NONE: u32 = u32::MAX;
+
+/// The state of the bottom-up removal.
+///
+/// A segment is a run of gaps between consecutive end points of presence intervals. Window 2v belongs to the
+/// put of value v and 2v + 1 to its take. The windows of the reads come after those.
+struct StackChecker<'a> {
+    values: &'a Values<'a>,
+    /// The values that have a presence interval. The fields below index into this list.
+    present: Vec<u32>,
+    /// Per value: the segments of its presence interval.
+    intervals: Vec<(u32, u32)>,
+    /// Per value: the number of its operations without a linearization point.
+    unplaced_counts: Vec<u32>,
+    /// Values whose operations are all placed, and that can be removed.
+    ready: Vec<u32>,
+    coverage: CoverageTree,
+    windows: StabbingTree,
+    read_windows: StabbingTree,
+    /// Per read: its value.
+    read_values: Vec<u32>,
+    placed_reads: Vec<bool>,
+    /// Per value: the head of a linked list of the segments that only it covers.
+    exclusive_heads: Vec<u32>,
+    /// Per segment: the next segment in that list.
+    exclusive_next: Vec<u32>,
+}
+
+impl<'a> StackChecker<'a> {
+    fn new(values: &'a Values<'a>) -> StackChecker<'a> {
+        let entries = &values.values;
+        let present: Vec<u32> = (0_u32..)
+            .zip(entries)
+            .filter(|(_, value)| value.has_presence_interval())
+            .map(|(value_id, _)| value_id)
+            .collect();
+        let segments = Segments::new(values.end, present.iter().map(|&value_id| &entries[value_id as usize]));
+        let value = |value_id: u32| &entries[value_id as usize];
+        let intervals: Vec<(u32, u32)> =
+            present.iter().map(|&value_id| segments.presence_range(value(value_id))).collect();
+        let mut windows: Vec<(u32, u32)> = Vec::with_capacity(2 * present.len() + values.reads.len());
+        for &value_id in &present {
+            windows.push(segments.window_range(value(value_id).put_window));
+            windows.push(segments.window_range(value(value_id).take_window));
+        }
+        let mut unplaced_counts = vec![2; present.len()];
+        let offsets = values.read_offsets();
+        let mut read_values = Vec::new();
+        for (index, &value_id) in (0_u32..).zip(&present) {
+            for read in
+                &values.reads[offsets[value_id as usize] as usize..offsets[value_id as usize + 1] as usize]
+            {
+                windows.push(segments.window_range(read.2));
+                unplaced_counts[index as usize] += 1;
+                read_values.push(index);
+            }
+        }
+        let grouped_reads = windows[2 * present.len()..].iter().zip(&read_values);
+        let read_windows = StabbingTree::new(grouped_reads.map(|(&window, &group)| (group, window)));
+        StackChecker {
+            values,
+            coverage: CoverageTree::new(segments.count, &intervals),
+            windows: StabbingTree::new(windows.into_iter().map(|window| (0, window))),
+            read_windows,
+            placed_reads: vec![false; read_values.len()],
+            read_values,
+            exclusive_heads: vec![NONE; present.len()],
+            exclusive_next: vec![NONE; segments.count as usize],
+            present,
+            intervals,
+            unplaced_counts,
+            ready: Vec::new(),
+        }
+    }
+
+    fn run(mut self) -> Verdict {
+        let mut uncovered = Vec::new();
+        self.coverage.drain_uncovered(&mut uncovered);
+        self.handle_uncovered(&uncovered);
+        let mut remaining = self.present.len();
+        while let Some(value) = self.ready.pop() {
+            remaining -= 1;
+            let mut segment = self.exclusive_heads[value as usize];
+            while segment != NONE {
+                self.release_segment(segment);
+                segment = self.exclusive_next[segment as usize];
+            }
+            uncovered.clear();
+            self.coverage.remove(value, self.intervals[value as usize], &mut uncovered);
+            self.handle_uncovered(&uncovered);
+        }
+        if remaining == 0 { Verdict::Accepted } else { self.violation() }
+    }
+
+    /// Processes segments that are covered by one value, or by none (`NONE`).
+    fn handle_uncovered(&mut self, uncovered: &[(u32, u32)]) {
+        for &(segment, value) in uncovered {
+            if value == NONE {
+                self.release_segment(segment);
+            } else {
+                self.exclusive_next[segment as usize] = self.exclusive_heads[value as usize];
+                self.exclusive_heads[value as usize] = segment;
+                while let Some(read) = self.read_windows.pop_containing(value, segment) {
+                    self.place_read(read);
+                }
+            }
+        }
+    }
+
+    /// Places all operations whose window contains a segment that is no longer covered.
+    fn release_segment(&mut self, segment: u32) {
+        let puts_and_takes = 2 * self.present.len() as u32;
+        while let Some(operation) = self.windows.pop_containing(0, segment) {
+            match operation.checked_sub(puts_and_takes) {
+                Some(read) => self.place_read(read),
+                None => self.place_operation(operation / 2),
+            }
+        }
+    }
+
+    fn place_read(&mut self, read: u32) {
+        if !std::mem::replace(&mut self.placed_reads[read as usize], true) {
+            self.place_operation(self.read_values[read as usize]);
+        }
+    }
+
+    fn place_operation(&mut self, value: u32) {
+        let unplaced = &mut self.unplaced_counts[value as usize];
+        *unplaced -= 1;
+        if *unplaced == 0 {
+            self.ready.push(value);
+        }
+    }
+
+    /// Reports the values that could not be removed.
+    fn violation(&self) -> Verdict {
+        let is_blocked = |&index: &usize| self.unplaced_counts[index] > 0;
+        let blocked = (0..self.present.len())
+            .filter(is_blocked)
+            .map(|index| &self.values.values[self.present[index] as usize]);
+        let operations: Vec<u32> = blocked.flat_map(|value| [value.put, value.take]).collect();
+        self.values.violation(Rule::Nesting, &operations)
+    }
+}
+
+/// A partition of the gaps into segments, split at the ends of presence intervals.
+struct Segments {
+    /// The segment of each gap, including the gap after the end.
+    gap_segments: Vec<u32>,
+    count: u32,
+    end: u32,
+}
+
+impl Segments {
+    fn new<'a>(end: u32, values: impl Iterator<Item = &'a Value>) -> Segments {
+        let mut gap_segments = vec![0_u32; end as usize + 1];
+        for value in values {
+            gap_segments[value.put_window.to as usize] = 1;
+            gap_segments[value.take_window.from as usize] = 1;
+        }
+        let mut current = 0;
+        for segment in &mut gap_segments {
+            current += *segment;
+            *segment = current;
+        }
+        Segments { gap_segments, count: current + 1, end }
+    }
+
+    /// Returns the half-open segment range of a value's presence interval.
+    fn presence_range(&self, value: &Value) -> (u32, u32) {
+        (self.gap_segments[value.put_window.to as usize], self.gap_segments[value.take_window.from as usize])
+    }
+
+    /// Returns the first and last segment of a window.
+    fn window_range(&self, window: Window) -> (u32, u32) {
+        let gaps = window.gaps(self.end);
+        (self.gap_segments[gaps.start as usize], self.gap_segments[gaps.end as usize - 1])
+    }
+}

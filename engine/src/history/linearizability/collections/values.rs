@@ -1,0 +1,308 @@
+//! Groups a collection's operations by value, and derives the window of each operation.
+
+use crate::history::linearizability::history::{CodeIds, OPEN, Operation, Role};
+use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::history::reading::NIL;
+
+/// No operation.
+pub const NONE: u32 = u32::MAX;
+
+/// An assumption about which untaken values the pending takes removed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum PendingTakes {
+    /// They removed none.
+    Nothing,
+    /// Any value may be removed after the first pending take's invocation. This over-approximates.
+    Unlimited,
+    /// They removed the oldest values, matched in put order with takes in invocation order.
+    OldestValues,
+    /// Like `OldestValues`, but for the newest values, as many as there are pending takes.
+    NewestValues,
+}
+
+/// Bounds on an operation's linearization point.
+#[derive(Clone, Copy, Debug)]
+pub struct Window {
+    pub from: u32,
+    pub to: u32,
+}
+
+impl Window {
+    /// Returns the gaps in the window. Gap g lies between positions g and g + 1, and an unbounded window
+    /// includes the gap after `end`.
+    pub fn gaps(&self, end: u32) -> std::ops::Range<u32> {
+        self.from..if self.to >= end { end + 1 } else { self.to }
+    }
+}
+
+/// A value that was definitely inserted.
+#[derive(Clone, Debug)]
+pub struct Value {
+    pub code: i64,
+    /// The operation that inserted it.
+    pub put: u32,
+    /// The operation that removed it, or `NONE` if there is no known one.
+    pub take: u32,
+    pub put_window: Window,
+    /// The empty window at `Values::end` if the value was not taken.
+    pub take_window: Window,
+    /// (position, operation) of the first completion of a read or take that returned it.
+    pub first_observed: (u32, u32),
+    /// (position, operation) of the last invocation of such an operation.
+    pub last_observed: (u32, u32),
+}
+
+impl Value {
+    /// Returns whether its put's window ends before its take's window starts.
+    pub fn has_presence_interval(&self) -> bool {
+        self.put_window.to < self.take_window.from
+    }
+}
+
+/// The values of one collection. `end` is a position after all events of `operations`.
+pub struct Values<'a> {
+    pub operations: &'a [Operation],
+    pub values: Vec<Value>,
+    /// (value, operation, window) of each read, sorted by value.
+    pub reads: Vec<(u32, u32, Window)>,
+    /// The reads and takes that found the collection empty.
+    pub empty_results: Vec<u32>,
+    pub pending_takes: Vec<u32>,
+    pub end: u32,
+}
+
+impl<'a> Values<'a> {
+    /// Groups operations by value, and narrows each window using the other operations on that value.
+    ///
+    /// A pending put took effect if its value was observed, and is dropped otherwise. Dropping is sound:
+    /// removing a value's put and take from a linearization leaves the other values valid.
+    pub fn new(operations: &'a [Operation], assumption: PendingTakes) -> Result<Values<'a>, Verdict> {
+        let last =
+            operations.iter().map(|o| if o.returned == OPEN { o.invoked } else { o.returned.max(o.invoked) });
+        let end = last.max().unwrap_or(0) + 1;
+        let mut values = Values {
+            operations,
+            values: Vec::new(),
+            reads: Vec::new(),
+            empty_results: Vec::new(),
+            pending_takes: Vec::new(),
+            end,
+        };
+        values.group_by_value()?;
+        values.narrow_windows()?;
+        values.apply_pending_takes(assumption);
+        Ok(values)
+    }
+
+    pub fn untaken_count(&self) -> usize {
+        self.values.iter().filter(|value| value.take == NONE).count()
+    }
+
+    /// Returns offsets such that value i has the reads `reads[offsets[i]..offsets[i + 1]]`.
+    pub fn read_offsets(&self) -> Vec<u32> {
+        let mut offsets = vec![0; self.values.len() + 1];
+        for &(value, ..) in &self.reads {
+            offsets[value as usize + 1] += 1;
+        }
+        for index in 1..offsets.len() {
+            offsets[index] += offsets[index - 1];
+        }
+        offsets
+    }
+
+    pub fn row(&self, op_index: u32) -> u32 {
+        self.operations[op_index as usize].row
+    }
+
+    /// Builds a violation from operation indices, ignoring `NONE`.
+    pub fn violation(&self, rule: Rule, operations: &[u32]) -> Verdict {
+        let present = operations.iter().filter(|&&op_index| op_index != NONE);
+        Verdict::Violated(rule, present.map(|&op_index| self.row(op_index)).collect())
+    }
+
+    fn window(&self, op_index: u32) -> Window {
+        let operation = &self.operations[op_index as usize];
+        Window { from: operation.invoked, to: operation.returned.min(self.end) }
+    }
+
+    fn group_by_value(&mut self) -> Result<(), Verdict> {
+        let mut code_ids = CodeIds::with_capacity(self.operations.len() / 2);
+        let mut groups: Vec<CodeOperations> = Vec::new();
+        for (op_index, operation) in (0_u32..).zip(self.operations) {
+            let is_observer = operation.role != Role::Put;
+            if is_observer && operation.is_pending() {
+                if operation.role == Role::Take {
+                    self.pending_takes.push(op_index);
+                }
+                continue;
+            }
+            if operation.value == NIL {
+                if !is_observer {
+                    return Err(Verdict::NotApplicable(Unsupported::Nil, vec![operation.row]));
+                }
+                self.empty_results.push(op_index);
+                continue;
+            }
+            let code_id = code_ids.intern(operation.value);
+            if code_id == groups.len() {
+                groups.push(CodeOperations::default());
+            }
+            groups[code_id].add(op_index, operation);
+            if operation.role == Role::Read {
+                self.reads.push((code_id as u32, op_index, self.window(op_index)));
+            }
+        }
+        self.collect_values(&code_ids, &mut groups)?;
+        for read in &mut self.reads {
+            read.0 = groups[read.0 as usize].value;
+        }
+        self.reads.sort_unstable_by_key(|&(value, op_index, _)| (value, op_index));
+        Ok(())
+    }
+
+    /// Creates a `Value` for each code that was definitely inserted.
+    fn collect_values(&mut self, code_ids: &CodeIds, groups: &mut [CodeOperations]) -> Result<(), Verdict> {
+        let mut ambiguous = None;
+        for (code_id, group) in groups.iter_mut().enumerate() {
+            let observer = group.observer;
+            if group.completed_puts + group.pending_puts == 0 {
+                return Err(self.violation(Rule::Unwritten, &[observer]));
+            }
+            let observed = observer != NONE;
+            if group.completed_puts > 1 || (observed && group.completed_puts + group.pending_puts > 1) {
+                ambiguous.get_or_insert(if observed { observer } else { group.put });
+            } else if group.second_take != NONE {
+                return Err(self.violation(Rule::TakenTwice, &[group.take, group.second_take]));
+            }
+            if group.completed_puts == 0 && !observed {
+                continue;
+            }
+            group.value = self.values.len() as u32;
+            let never = Window { from: self.end, to: self.end };
+            self.values.push(Value {
+                code: code_ids.code(code_id),
+                put: group.put,
+                take: group.take,
+                put_window: self.window(group.put),
+                take_window: if group.take == NONE { never } else { self.window(group.take) },
+                first_observed: (self.end, NONE),
+                last_observed: (0, NONE),
+            });
+        }
+        match ambiguous {
+            Some(op_index) => Err(Verdict::NotApplicable(Unsupported::Duplicate, vec![self.row(op_index)])),
+            None => Ok(()),
+        }
+    }
+
+    /// Enforces that a value is put before it is read or taken, and read before it is taken.
+    fn narrow_windows(&mut self) -> Result<(), Verdict> {
+        for value in &mut self.values {
+            if value.take != NONE {
+                value.first_observed = (value.take_window.to, value.take);
+                value.last_observed = (value.take_window.from, value.take);
+            }
+        }
+        let read_before_put =
+            |this: &Values, put: u32, observer: u32| Err(this.violation(Rule::Early, &[put, observer]));
+        for index in 0..self.reads.len() {
+            let (value, op_index, mut window) = self.reads[index];
+            let value = &self.values[value as usize];
+            if window.from > value.take_window.to {
+                return Err(self.violation(Rule::ReadAfterTake, &[value.take, op_index]));
+            }
+            if window.to < value.put_window.from {
+                return read_before_put(self, value.put, op_index);
+            }
+            window.from = window.from.max(value.put_window.from);
+            window.to = window.to.min(value.take_window.to);
+            let value = &mut self.values[self.reads[index].0 as usize];
+            value.first_observed = value.first_observed.min((window.to, op_index));
+            value.last_observed = value.last_observed.max((window.from, op_index));
+            self.reads[index].2 = window;
+        }
+        for index in 0..self.values.len() {
+            let value = &self.values[index];
+            if value.take != NONE && value.take_window.to < value.put_window.from {
+                return read_before_put(self, value.put, value.take);
+            }
+            let value = &mut self.values[index];
+            value.put_window.to = value.put_window.to.min(value.first_observed.0);
+            value.take_window.from =
+                value.take_window.from.max(value.last_observed.0).max(value.put_window.from);
+            if value.take != NONE && value.take_window.from > value.last_observed.0 {
+                value.last_observed.0 = value.take_window.from;
+            }
+        }
+        Ok(())
+    }
+
+    /// Assigns untaken values to the pending takes, according to `assumption`.
+    fn apply_pending_takes(&mut self, assumption: PendingTakes) {
+        if self.pending_takes.is_empty() || assumption == PendingTakes::Nothing {
+            return;
+        }
+        let mut untaken: Vec<usize> =
+            (0..self.values.len()).filter(|&index| self.values[index].take == NONE).collect();
+        if assumption != PendingTakes::Unlimited {
+            untaken.sort_unstable_by_key(|&index| self.values[index].put_window.to);
+        }
+        if assumption == PendingTakes::NewestValues {
+            untaken.drain(..untaken.len().saturating_sub(self.pending_takes.len()));
+        }
+        for (rank, index) in untaken.into_iter().enumerate() {
+            let taker = if assumption == PendingTakes::Unlimited { 0 } else { rank };
+            let Some(&taker) = self.pending_takes.get(taker) else { break };
+            let from = self.operations[taker as usize].invoked;
+            let value = &mut self.values[index];
+            value.take_window.from = from.max(value.last_observed.0).max(value.put_window.from);
+            value.last_observed = value.last_observed.max((value.take_window.from, taker));
+        }
+    }
+}
+
+/// The operations that mention one value code.
+struct CodeOperations {
+    put: u32,
+    completed_puts: u32,
+    pending_puts: u32,
+    observer: u32,
+    take: u32,
+    second_take: u32,
+    /// The index into `Values::values`.
+    value: u32,
+}
+
+impl Default for CodeOperations {
+    fn default() -> CodeOperations {
+        CodeOperations {
+            put: NONE,
+            completed_puts: 0,
+            pending_puts: 0,
+            observer: NONE,
+            take: NONE,
+            second_take: NONE,
+            value: NONE,
+        }
+    }
+}
+
+impl CodeOperations {
+    fn add(&mut self, op_index: u32, operation: &Operation) {
+        if operation.role == Role::Put {
+            *(if operation.is_pending() { &mut self.pending_puts } else { &mut self.completed_puts }) += 1;
+            if !operation.is_pending() || self.put == NONE {
+                self.put = op_index;
+            }
+            return;
+        }
+        self.observer = self.observer.min(op_index);
+        if operation.role == Role::Take {
+            if self.take == NONE {
+                self.take = op_index;
+            } else {
+                self.second_take = op_index;
+            }
+        }
+    }
+}

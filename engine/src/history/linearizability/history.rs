@@ -1,0 +1,124 @@
+//! The input of the type-specific checks: one object's operations, with dense positions.
+
+use crate::util::hashing::FastMap;
+
+/// The completion position of a pending operation: after all other events.
+pub const OPEN: u32 = u32::MAX;
+
+/// The kind of an operation, across data types.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// Read, peek or contains.
+    Read,
+    /// Write, enqueue, push, insert or add.
+    Put,
+    /// Dequeue, pop, poll or remove.
+    Take,
+    CompareAndSet,
+    /// A read of a whole set, which returns a list or set.
+    Scan,
+}
+
+/// The response that the client received.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Response {
+    /// None: the operation may or may not have taken effect.
+    Pending,
+    /// A completion without a Boolean result.
+    Done,
+    True,
+    False,
+}
+
+/// An operation that took effect or may have; 40 bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Operation {
+    /// Row in the history.
+    pub row: u32,
+    /// Positions among the object's events, from 1. All are distinct, except for `OPEN`.
+    pub invoked: u32,
+    pub returned: u32,
+    pub role: Role,
+    pub response: Response,
+    /// The code of the value written or returned; `NIL` for an empty result.
+    pub value: i64,
+    /// The expected value of a compare-and-set, whose new value is `value`.
+    pub expected: i64,
+}
+
+impl Operation {
+    pub fn is_pending(&self) -> bool {
+        self.response == Response::Pending
+    }
+}
+
+/// Assigns consecutive ids to value codes, in order of first use.
+#[derive(Default)]
+pub struct CodeIds {
+    ids: FastMap<i64, u32>,
+    codes: Vec<i64>,
+}
+
+impl CodeIds {
+    pub fn with_capacity(count: usize) -> CodeIds {
+        let ids = FastMap::with_capacity_and_hasher(count, Default::default());
+        CodeIds { ids, codes: Vec::with_capacity(count) }
+    }
+
+    /// Returns the id of a code, assigning one if it is new.
+    pub fn intern(&mut self, code: i64) -> usize {
+        let next = self.codes.len() as u32;
+        let id = *self.ids.entry(code).or_insert(next);
+        if id == next {
+            self.codes.push(code);
+        }
+        id as usize
+    }
+
+    pub fn get(&self, code: i64) -> Option<usize> {
+        self.ids.get(&code).map(|&id| id as usize)
+    }
+
+    pub fn code(&self, id: usize) -> i64 {
+        self.codes[id]
+    }
+}
+
+/// Numbers the events from 1 and sorts the operations by invocation.
+///
+/// `times` has each operation's invocation and completion time (`i64::MAX` if pending).
+pub fn assign_positions(operations: &mut Vec<Operation>, times: &[(i64, i64)]) {
+    let mut sorted = Vec::with_capacity(operations.len());
+    let mut sorted_indices = vec![0_u32; operations.len()];
+    for (position, event) in (1_u32..).zip(sort_events(times)) {
+        let index = event as usize / 2;
+        if event % 2 == 0 {
+            sorted_indices[index] = sorted.len() as u32;
+            sorted.push(Operation { invoked: position, returned: OPEN, ..operations[index] });
+        } else {
+            sorted[sorted_indices[index] as usize].returned = position;
+        }
+    }
+    *operations = sorted;
+}
+
+/// Returns the event ids in time order: 2i for the invocation of operation i, and 2i + 1 for its completion.
+fn sort_events(times: &[(i64, i64)]) -> Vec<u32> {
+    let timed_events = times.iter().zip(0_u32..).flat_map(|(&(invoked, returned), index)| {
+        [(invoked, 2 * index), (returned, 2 * index + 1)].into_iter().filter(|&(time, _)| time != i64::MAX)
+    });
+    let last = timed_events.clone().map(|(time, _)| time).max().unwrap_or(0);
+    let first = timed_events.clone().map(|(time, _)| time).min().unwrap_or(0);
+    let span = last.saturating_sub(first) as usize;
+    if span > 8 * times.len() {
+        let mut events: Vec<(i64, u32)> = timed_events.collect();
+        events.sort_unstable();
+        return events.into_iter().map(|(_, event)| event).collect();
+    }
+    let mut table = vec![OPEN; span + 1];
+    for (time, event) in timed_events {
+        table[(time - first) as usize] = event;
+    }
+    table.retain(|&event| event != OPEN);
+    table
+}

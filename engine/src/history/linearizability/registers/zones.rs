@@ -1,0 +1,71 @@
+//! Gibbons-Korach zones, and the test for two conflicting ones.
+
+use crate::history::linearizability::history::{OPEN, Operation};
+use crate::history::linearizability::verdict::{Rule, Verdict};
+
+/// No operation.
+pub const NONE: u32 = u32::MAX;
+/// Stands for the write of the register's initial value.
+pub const INITIAL: u32 = u32::MAX - 1;
+
+/// The interval between a block's first completion and its last invocation.
+#[derive(Clone, Copy, Debug)]
+pub struct Zone {
+    /// (position, operation) of the block's first completion.
+    pub first_return: (u32, u32),
+    /// (position, operation) of the block's last invocation.
+    pub last_invocation: (u32, u32),
+}
+
+impl Zone {
+    /// Returns the zone of the initial value, before any operation.
+    pub fn initial() -> Zone {
+        Zone { first_return: (0, INITIAL), last_invocation: (0, INITIAL) }
+    }
+
+    pub fn empty() -> Zone {
+        Zone { first_return: (OPEN, NONE), last_invocation: (0, NONE) }
+    }
+
+    pub fn add(&mut self, op_index: u32, operation: &Operation) {
+        self.first_return = self.first_return.min((operation.returned, op_index));
+        self.last_invocation = self.last_invocation.max((operation.invoked, op_index));
+    }
+
+    pub fn merge(&mut self, other: &Zone) {
+        self.first_return = self.first_return.min(other.first_return);
+        self.last_invocation = self.last_invocation.max(other.last_invocation);
+    }
+
+    fn is_forward(&self) -> bool {
+        self.first_return.0 < self.last_invocation.0
+    }
+
+    /// Returns the rows of its two bounding operations, with `INITIAL` for the initial value.
+    fn rows(&self, operations: &[Operation]) -> [u32; 2] {
+        let ends = [self.first_return.1, self.last_invocation.1];
+        ends.map(|op_index| operations.get(op_index as usize).map_or(INITIAL, |operation| operation.row))
+    }
+}
+
+/// Finds two overlapping forward zones, or a backward zone inside a forward one.
+pub fn find_conflict(operations: &[Operation], zones: Vec<Zone>) -> Option<Verdict> {
+    let (mut forward, backward): (Vec<Zone>, Vec<Zone>) = zones.into_iter().partition(Zone::is_forward);
+    forward.sort_unstable_by_key(|zone| zone.first_return);
+    let violation = |rule, first: &Zone, other: &Zone| {
+        let rows = [first.rows(operations), other.rows(operations)];
+        Some(Verdict::Violated(rule, rows.concat()))
+    };
+    for pair in forward.windows(2) {
+        if pair[1].first_return.0 < pair[0].last_invocation.0 {
+            return violation(Rule::Overlap, &pair[0], &pair[1]);
+        }
+    }
+    for zone in &backward {
+        let count = forward.partition_point(|other| other.first_return.0 < zone.last_invocation.0);
+        if count > 0 && zone.first_return.0 < forward[count - 1].last_invocation.0 {
+            return violation(Rule::Inside, &forward[count - 1], zone);
+        }
+    }
+    None
+}

@@ -1,0 +1,138 @@
+//! Prepares a columnar history for the search: interns its objects, processes and operation classes.
+
+use super::timeline::{NEVER, SearchOperation, StateEffect, Timeline};
+use crate::history::reading::NIL;
+use crate::model::store::Interner;
+
+/// Outcomes, numbered as in `dscheck.histories.history`.
+const FAIL: u8 = 1;
+const INFO: u8 = 2;
+/// Stands for an unknown result; no value has this code.
+const UNKNOWN: u64 = 0x8000_0000_0000_0001;
+
+/// Columns of a history; see `dscheck.histories.history`.
+pub struct OperationColumns {
+    pub process: Vec<i64>,
+    pub function: Vec<u16>,
+    pub outcome: Vec<u8>,
+    pub key: Vec<i64>,
+    pub argument: Vec<i64>,
+    pub result: Vec<i64>,
+    pub invoked: Vec<i64>,
+    pub returned: Vec<i64>,
+}
+
+/// The operations that took effect or may have.
+pub struct Operations {
+    /// Per class: (function, argument, result, whether the result is known).
+    pub classes: Vec<(u16, i64, i64, bool)>,
+    /// The code of each object's key.
+    pub keys: Vec<i64>,
+    /// Per object: its rows, in ascending order.
+    rows: Vec<Vec<u32>>,
+    /// This and the following fields are indexed by row.
+    class: Vec<u32>,
+    request: Vec<u32>,
+    process: Vec<u32>,
+    is_indeterminate: Vec<bool>,
+    invoked: Vec<i64>,
+    returned: Vec<i64>,
+}
+
+/// Selects and relabels the operations for one search.
+pub struct Projection<'a> {
+    /// Per class of this history: its id in the step cache.
+    pub classes: &'a [u32],
+    /// Per class of this history: its `StateEffect`, as a number.
+    pub effects: &'a [u8],
+    /// Per row: 0 keeps it as recorded, 1 makes it optional, 2 removes it. Empty keeps all rows.
+    pub weakening: &'a [u8],
+    /// Events after this position are ignored.
+    pub until: i64,
+}
+
+impl Operations {
+    /// If `is_keyed`, each key is a separate object.
+    pub fn new(columns: OperationColumns, is_keyed: bool) -> Operations {
+        let count = columns.process.len();
+        let (mut requests, mut classes) = (Interner::<[u64; 2]>::default(), Interner::<[u64; 2]>::default());
+        let (mut objects, mut processes) = (Interner::<u64>::default(), Interner::<u64>::default());
+        let mut operations = Operations {
+            classes: Vec::new(),
+            keys: Vec::new(),
+            rows: Vec::new(),
+            class: vec![0; count],
+            request: vec![0; count],
+            process: vec![0; count],
+            is_indeterminate: columns.outcome.iter().map(|&outcome| outcome == INFO).collect(),
+            invoked: columns.invoked,
+            returned: columns.returned,
+        };
+        for row in 0..count {
+            if columns.outcome[row] == FAIL {
+                continue;
+            }
+            let function = u64::from(columns.function[row]);
+            let (request, _) = requests.intern([function, columns.argument[row] as u64]);
+            let result = if operations.is_indeterminate[row] { UNKNOWN } else { columns.result[row] as u64 };
+            let (class, is_new) = classes.intern([u64::from(request), result]);
+            if is_new {
+                let is_known = !operations.is_indeterminate[row];
+                let result = if is_known { columns.result[row] } else { NIL };
+                operations.classes.push((columns.function[row], columns.argument[row], result, is_known));
+            }
+            let key = if is_keyed { columns.key[row] } else { NIL };
+            let (object, is_new) = objects.intern(key as u64);
+            if is_new {
+                operations.keys.push(key);
+                operations.rows.push(Vec::new());
+            }
+            operations.rows[object as usize].push(row as u32);
+            operations.class[row] = class;
+            operations.request[row] = request;
+            operations.process[row] = processes.intern(columns.process[row] as u64).0;
+        }
+        operations
+    }
+
+    /// Returns the number of objects.
+    pub fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    pub fn row_count(&self) -> usize {
+        self.class.len()
+    }
+
+    /// Returns an object's operations under a projection, without the optional read-only ones.
+    pub fn object_operations(&self, object: usize, projection: &Projection) -> Vec<SearchOperation> {
+        let weakening = |row: usize| projection.weakening.get(row).copied().unwrap_or(0);
+        let rows = self.rows[object].iter().map(|&row| row as usize);
+        rows.filter(|&row| weakening(row) < 2 && self.invoked[row] <= projection.until)
+            .map(|row| self.project_row(row, weakening(row) == 1, projection))
+            .filter(|operation| !(operation.is_optional && operation.is_read_only()))
+            .collect()
+    }
+
+    fn project_row(&self, row: usize, is_optional: bool, projection: &Projection) -> SearchOperation {
+        let class = self.class[row] as usize;
+        let recorded = self.returned[row];
+        let returned = if recorded > projection.until { NEVER } else { recorded };
+        SearchOperation {
+            row: row as u32,
+            class: projection.classes[class],
+            request: self.request[row],
+            effect: StateEffect::from_number(projection.effects[class]),
+            is_optional: is_optional || returned == NEVER,
+            is_indeterminate: self.is_indeterminate[row],
+            process: self.process[row],
+            invoked: self.invoked[row],
+            returned,
+            slot: 0,
+        }
+    }
+
+    pub fn timeline(&self, object: usize, projection: &Projection) -> Timeline {
+        Timeline::new(self.object_operations(object, projection))
+    }
+}

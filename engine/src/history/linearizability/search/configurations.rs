@@ -1,0 +1,237 @@
+//! Antichains of search configurations under a dominance order.
+//!
+//! A configuration is a specification state plus the set of open operations that have been linearized. Two
+//! configurations are comparable if they agree on the state and on the required updates. One dominates the
+//! other if it has linearized a subset of the other's optional operations and a superset of its read-only
+//! ones.
+//!
+//! A blind write is always enabled, and its resulting state does not depend on the previous one. It can thus
+//! be linearized unobservably just before another blind write. Once one blind write takes effect, the other
+//! open ones are no longer required, but remain available.
+
+use super::slot_set::SlotSet;
+use crate::model::store::hash;
+
+#[derive(Clone, Copy)]
+pub struct Configuration<const W: usize> {
+    /// The slots of the open operations that have taken effect.
+    pub linearized: SlotSet<W>,
+    /// Blind writes that may have taken effect unobserved, because another blind write did after their
+    /// invocation.
+    pub hidden: SlotSet<W>,
+    pub state: u32,
+    /// The last trail entry of its linearization, if the search is recording.
+    pub trail: u32,
+}
+
+/// The slots of the open operations, by kind.
+#[derive(Clone, Copy)]
+pub struct OpenSlots<const W: usize> {
+    /// Updates that must take effect, other than blind writes.
+    pub required: SlotSet<W>,
+    /// Read-only operations.
+    pub read_only: SlotSet<W>,
+    /// Updates that may never take effect.
+    pub optional: SlotSet<W>,
+    /// Blind writes that must take effect, possibly unobserved.
+    pub blind: SlotSet<W>,
+}
+
+impl<const W: usize> OpenSlots<W> {
+    /// Returns the operations that a configuration has used up or still has to linearize. A subset is better.
+    #[inline]
+    fn cost(&self, configuration: &Configuration<W>) -> Cost<W> {
+        let used =
+            |word: usize| configuration.linearized.0[word] & (self.optional.0[word] | self.blind.0[word]);
+        let owed = |word: usize| {
+            !configuration.linearized.0[word]
+                & (self.read_only.0[word] | self.blind.0[word] & !configuration.hidden.0[word])
+        };
+        // One bit encodes both cases, except for blind writes, which can be neither used nor owed.
+        let first = |word: usize| used(word) | owed(word) & self.read_only.0[word];
+        let second = |word: usize| owed(word) & self.blind.0[word];
+        Cost(SlotSet(std::array::from_fn(first)), SlotSet(std::array::from_fn(second)))
+    }
+}
+
+struct Cost<const W: usize>(SlotSet<W>, SlotSet<W>);
+
+impl<const W: usize> Cost<W> {
+    #[inline]
+    fn is_subset(&self, other: &Self) -> bool {
+        self.0.is_subset(&other.0) && self.1.is_subset(&other.1)
+    }
+}
+
+const NONE: u32 = u32::MAX;
+/// The size up to which items are scanned linearly instead of hashed.
+const MAX_UNINDEXED_ITEMS: usize = 12;
+
+/// A set of configurations in which none dominates another.
+pub struct Configurations<const W: usize> {
+    items: Vec<Configuration<W>>,
+    /// Per item: whether a later insertion superseded it.
+    dominated: Vec<bool>,
+    /// Per item: the next item in its chain.
+    next: Vec<u32>,
+    /// A hash table of chain heads plus one, with one chain per set of comparable items. Empty while the set
+    /// is small.
+    index: Vec<u32>,
+    live_count: usize,
+}
+
+impl<const W: usize> Default for Configurations<W> {
+    fn default() -> Self {
+        Configurations {
+            items: Vec::new(),
+            dominated: Vec::new(),
+            next: Vec::new(),
+            index: Vec::new(),
+            live_count: 0,
+        }
+    }
+}
+
+impl<const W: usize> Configurations<W> {
+    pub fn clear(&mut self) {
+        self.items.clear();
+        self.dominated.clear();
+        self.next.clear();
+        self.index.clear();
+        self.live_count = 0;
+    }
+
+    pub fn len(&self) -> usize {
+        self.live_count
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.live_count == 0
+    }
+
+    /// Iterates in insertion order.
+    pub fn iter(&self) -> impl Iterator<Item = &Configuration<W>> {
+        self.items
+            .iter()
+            .zip(&self.dominated)
+            .filter(|(_, is_dominated)| !**is_dominated)
+            .map(|(item, _)| item)
+    }
+
+    /// Iterates mutably. Changes must keep the configurations distinct.
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Configuration<W>> {
+        self.items
+            .iter_mut()
+            .zip(&self.dominated)
+            .filter(|(_, is_dominated)| !**is_dominated)
+            .map(|(item, _)| item)
+    }
+
+    /// Returns the first live item at or after `cursor`, and advances the cursor past it.
+    pub fn next_from(&self, cursor: &mut usize) -> Option<Configuration<W>> {
+        while *cursor < self.items.len() {
+            *cursor += 1;
+            if !self.dominated[*cursor - 1] {
+                return Some(self.items[*cursor - 1]);
+            }
+        }
+        None
+    }
+
+    /// Inserts a configuration unless it is dominated, and removes those that it dominates.
+    pub fn insert(&mut self, candidate: Configuration<W>, open_slots: &OpenSlots<W>) {
+        let required_done = candidate.linearized.intersection(&open_slots.required);
+        let cost = open_slots.cost(&candidate);
+        let (bucket, mut current) = self.find_chain(&candidate, &required_done, open_slots);
+        let head = current;
+        while current != NONE {
+            let item_id = current as usize;
+            if !self.dominated[item_id]
+                && (bucket.is_some()
+                    || self.is_comparable(item_id, candidate.state, &required_done, open_slots))
+            {
+                let existing = open_slots.cost(&self.items[item_id]);
+                if existing.is_subset(&cost) {
+                    return;
+                }
+                if cost.is_subset(&existing) {
+                    self.dominated[item_id] = true;
+                    self.live_count -= 1;
+                }
+            }
+            current = self.next[item_id];
+        }
+        let item_id = self.items.len() as u32;
+        self.items.push(candidate);
+        self.dominated.push(false);
+        self.live_count += 1;
+        match bucket {
+            Some(bucket) => {
+                self.next.push(head);
+                self.index[bucket] = item_id + 1;
+                if 2 * self.items.len() > self.index.len() {
+                    self.reindex(open_slots);
+                }
+            }
+            None => {
+                self.next.push(item_id.checked_sub(1).unwrap_or(NONE));
+                if self.items.len() > MAX_UNINDEXED_ITEMS {
+                    self.reindex(open_slots);
+                }
+            }
+        }
+    }
+
+    #[inline]
+    fn is_comparable(
+        &self,
+        item_id: usize,
+        state: u32,
+        required_done: &SlotSet<W>,
+        open_slots: &OpenSlots<W>,
+    ) -> bool {
+        let item = &self.items[item_id];
+        item.state == state && item.linearized.intersection(&open_slots.required) == *required_done
+    }
+
+    /// Returns the bucket and the chain head. Without an index, all items form one chain.
+    #[inline]
+    fn find_chain(
+        &self,
+        candidate: &Configuration<W>,
+        required_done: &SlotSet<W>,
+        open_slots: &OpenSlots<W>,
+    ) -> (Option<usize>, u32) {
+        if self.index.is_empty() {
+            return (None, (self.items.len() as u32).checked_sub(1).unwrap_or(NONE));
+        }
+        let bucket = self.find_bucket(candidate.state, required_done, open_slots);
+        (Some(bucket), self.index[bucket].checked_sub(1).unwrap_or(NONE))
+    }
+
+    #[inline]
+    fn find_bucket(&self, state: u32, required_done: &SlotSet<W>, open_slots: &OpenSlots<W>) -> usize {
+        let mask = self.index.len() - 1;
+        let seed = hash(u64::from(state));
+        let mut bucket = required_done.0.iter().fold(seed, |sum, &word| hash(sum ^ word)) as usize & mask;
+        while self.index[bucket] != 0
+            && !self.is_comparable(self.index[bucket] as usize - 1, state, required_done, open_slots)
+        {
+            bucket = (bucket + 1) & mask;
+        }
+        bucket
+    }
+
+    fn reindex(&mut self, open_slots: &OpenSlots<W>) {
+        let size = (4 * self.items.len()).next_power_of_two();
+        self.index.clear();
+        self.index.resize(size, 0);
+        for item_id in 0..self.items.len() {
+            let item = self.items[item_id];
+            let bucket =
+                self.find_bucket(item.state, &item.linearized.intersection(&open_slots.required), open_slots);
+            self.next[item_id] = self.index[bucket].checked_sub(1).unwrap_or(NONE);
+            self.index[bucket] = item_id as u32 + 1;
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The step oracle: fills the step cache by querying the specification in Python, and enforces the search's
+//! limits.
+
+use std::error::Error;
+use std::time::{Duration, Instant};
+
+use super::step_cache::{SpecStepCache, StepEntry};
+use crate::util::budget::{Limits, Poller, StopReason};
+
+/// The reason why a search stopped without a verdict.
+pub enum SearchStop {
+    Budget(StopReason),
+    /// More operations are open at once than a configuration can represent.
+    TooManyOpen,
+    /// Another object already violates linearizability.
+    ViolationFound,
+    /// The step limit of the current round was reached.
+    StepLimit,
+    Failed(Box<dyn Error + Send + Sync>),
+}
+
+/// Callbacks into the code that runs the specification and handles signals.
+pub trait SpecCallback {
+    /// Returns the successor states of each (state, class).
+    fn compute_successors(&self, pairs: &[(u32, u32)]) -> Result<Vec<Vec<u32>>, SearchStop>;
+    /// Called periodically; an error stops the search.
+    fn poll(&self) -> Result<(), SearchStop>;
+}
+
+const POLL_INTERVAL: Duration = Duration::from_millis(30);
+/// The batch size grows while a batch of queries takes less than this.
+const TARGET_BATCH_DURATION: Duration = Duration::from_millis(2);
+/// Search steps between two checks of the limits; a power of two.
+const STEPS_PER_CHECK: u64 = 512;
+
+/// The step cache, with the callback that fills it and the search's limits.
+pub struct StepOracle<'a> {
+    pub cache: &'a mut SpecStepCache,
+    callback: &'a dyn SpecCallback,
+    limits: Limits,
+    pub step_count: u64,
+    pub step_limit: u64,
+    poller: Poller,
+    missing: Vec<(u32, u32)>,
+    /// The number of steps to query per callback.
+    batch_size: usize,
+}
+
+impl<'a> StepOracle<'a> {
+    pub fn new(cache: &'a mut SpecStepCache, callback: &'a dyn SpecCallback, limits: Limits) -> Self {
+        StepOracle {
+            cache,
+            callback,
+            limits,
+            step_count: 0,
+            step_limit: u64::MAX,
+            poller: Poller::new(POLL_INTERVAL),
+            missing: Vec::new(),
+            batch_size: 1,
+        }
+    }
+
+    /// Counts one search step.
+    #[inline]
+    pub fn tick(&mut self) -> Result<(), SearchStop> {
+        self.step_count += 1;
+        if self.step_count & (STEPS_PER_CHECK - 1) == 0 { self.check_limits() } else { Ok(()) }
+    }
+
+    #[cold]
+    fn check_limits(&mut self) -> Result<(), SearchStop> {
+        if self.step_count >= self.step_limit {
+            return Err(SearchStop::StepLimit);
+        }
+        if self.poller.poll(&self.limits).map_err(SearchStop::Budget)? {
+            self.callback.poll()
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Queues a step for the next `flush`, unless it is cached.
+    #[inline]
+    pub fn request(&mut self, state: u32, class: u32) {
+        if !self.cache.entry(state, class).is_cached() {
+            self.missing.push((state, class));
+        }
+    }
+
+    /// Queries all queued steps and caches the replies.
+    #[inline]
+    pub fn flush(&mut self) -> Result<(), SearchStop> {
+        if self.missing.is_empty() { Ok(()) } else { self.query_missing() }
+    }
+
+    #[cold]
+    fn query_missing(&mut self) -> Result<(), SearchStop> {
+        let mut missing = std::mem::take(&mut self.missing);
+        missing.sort_unstable();
+        missing.dedup();
+        let mut remaining = missing.as_slice();
+        while !remaining.is_empty() {
+            let (batch, tail) = remaining.split_at(self.batch_size.min(remaining.len()));
+            let start = Instant::now();
+            let replies = self.callback.compute_successors(batch)?;
+            for (&(state, class), states) in batch.iter().zip(&replies) {
+                self.cache.insert(state, class, states);
+            }
+            // The specification may be slow, so check the limits after every call into Python.
+            self.check_limits()?;
+            self.batch_size =
+                if start.elapsed() < TARGET_BATCH_DURATION { (16 * self.batch_size).min(1 << 12) } else { 1 };
+            remaining = tail;
+        }
+        Ok(())
+    }
+
+    /// Returns a step's cache entry. The step must have been requested and flushed.
+    #[inline]
+    pub fn entry(&self, state: u32, class: u32) -> StepEntry {
+        self.cache.entry(state, class)
+    }
+}

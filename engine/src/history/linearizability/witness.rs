@@ -1,0 +1,221 @@
+//! Builds a small witness for a non-linearizable history of one object.
+
+use super::history::{OPEN, Operation, Response, Role, assign_positions};
+use super::verdict::{Rule, Verdict};
+use crate::history::reading::NIL;
+use crate::util::minimization::{Reducible, minimize_by_prefixes};
+
+/// The maximum history length for which the first violating prefix is located.
+const MAX_BISECTED_OPERATIONS: usize = 20_000;
+/// Minimisation examines about this many times the history's operations, plus a constant.
+const WORK_FACTOR: usize = 8;
+/// The maximum witness length that is refined one operation at a time.
+const MAX_REFINED_OPERATIONS: usize = 64;
+
+/// Checks the operations of one object.
+pub type Checker<'a> = &'a dyn Fn(&[Operation]) -> Verdict;
+/// Returns whether there is time left.
+pub type HasTime<'a> = &'a dyn Fn() -> bool;
+
+/// Assigns each operation to a group, numbered from 0 in time order, or to `OPEN` if it must be kept.
+/// Removing whole groups must never create a violation.
+pub type Grouping = fn(&[Operation]) -> Vec<u32>;
+
+pub struct Witness {
+    pub rule: Rule,
+    /// The rows that the rule refers to.
+    pub rows: Vec<u32>,
+    /// The rows of a subhistory that is a violation on its own.
+    pub subhistory_rows: Vec<u32>,
+    /// Whether removing the operations of any one value would remove the violation.
+    pub is_minimal: bool,
+    /// The row whose completion first makes the subhistory non-linearizable; `OPEN` if unknown.
+    pub first_violating_row: u32,
+}
+
+impl Witness {
+    pub fn unminimized(rule: Rule, rows: Vec<u32>) -> Witness {
+        Witness { rule, subhistory_rows: rows.clone(), rows, is_minimal: false, first_violating_row: OPEN }
+    }
+}
+
+/// Builds a witness, from the shortest violating prefix if the history is short enough to find it.
+pub fn build_witness(
+    operations: &[Operation],
+    checker: Checker,
+    grouping: Option<Grouping>,
+    has_time: HasTime,
+) -> Option<Witness> {
+    let is_short = operations.len() <= MAX_BISECTED_OPERATIONS && has_time();
+    let first_position = if is_short { find_first_violation(operations, checker) } else { None };
+    let mut subhistory =
+        first_position.map_or_else(|| operations.to_vec(), |position| truncate(operations, position));
+    let mut is_minimal = false;
+    if let Some(grouping) = grouping {
+        (subhistory, is_minimal) = minimize(subhistory, checker, grouping, has_time);
+    }
+    let mut subhistory = renumber(restore_completions(subhistory, operations, checker));
+    let Verdict::Violated(mut rule, mut rows) = checker(&subhistory) else { return None };
+    if first_position.is_some() && subhistory.len() <= MAX_REFINED_OPERATIONS {
+        let extended = add_related_updates(&subhistory, operations);
+        if let Verdict::Violated(extended_rule, extended_rows) = checker(&extended) {
+            (subhistory, rule, rows) = (extended, extended_rule, extended_rows);
+        }
+    }
+    let first_violating = match first_position {
+        Some(position) => operations.iter().find(|operation| operation.returned == position),
+        None if subhistory.len() > MAX_BISECTED_OPERATIONS => None,
+        None => find_first_violation(&subhistory, checker)
+            .and_then(|returned_at| subhistory.iter().find(|operation| operation.returned == returned_at)),
+    };
+    let first_violating = first_violating.map_or(OPEN, |operation| operation.row);
+    let subhistory_rows =
+        if is_minimal { subhistory.iter().map(|operation| operation.row).collect() } else { rows.clone() };
+    Some(Witness { rule, rows, subhistory_rows, is_minimal, first_violating_row: first_violating })
+}
+
+/// Restores the completions that truncation cut off, and drops the cut-off operations other than puts.
+/// Returns the input unchanged if that removes the violation.
+fn restore_completions(
+    subhistory: Vec<Operation>,
+    operations: &[Operation],
+    checker: Checker,
+) -> Vec<Operation> {
+    let mut completed = Vec::with_capacity(subhistory.len());
+    let mut remaining = operations.iter();
+    for member in &subhistory {
+        let Some(operation) = remaining.find(|operation| operation.row == member.row) else {
+            return subhistory;
+        };
+        if !member.is_pending() || operation.is_pending() || operation.role == Role::Put {
+            completed.push(*operation);
+        }
+    }
+    if checker(&renumber(completed.clone())).is_violated() { completed } else { subhistory }
+}
+
+/// Adds all operations that put or took one of the subhistory's values.
+fn add_related_updates(subhistory: &[Operation], operations: &[Operation]) -> Vec<Operation> {
+    let codes: Vec<i64> = subhistory
+        .iter()
+        .flat_map(|operation| match operation.role {
+            Role::CompareAndSet => [operation.value, operation.expected],
+            _ => [operation.value; 2],
+        })
+        .filter(|&code| code != NIL)
+        .collect();
+    let is_member = |operation: &Operation| subhistory.iter().any(|other| other.row == operation.row);
+    let is_related_update =
+        |operation: &Operation| operation.role != Role::Read && codes.contains(&operation.value);
+    let selected = operations.iter().filter(|operation| is_member(operation) || is_related_update(operation));
+    renumber(selected.copied().collect())
+}
+
+/// Returns the first position at which the prefix is not linearizable, by binary search.
+fn find_first_violation(operations: &[Operation], checker: Checker) -> Option<u32> {
+    let mut returns: Vec<u32> =
+        operations.iter().map(|o| o.returned).filter(|&returned_at| returned_at != OPEN).collect();
+    returns.sort_unstable();
+    let index = returns.partition_point(|&position| !checker(&truncate(operations, position)).is_violated());
+    returns.get(index).copied()
+}
+
+/// Returns the prefix up to a position, with operations that complete later marked as pending.
+fn truncate(operations: &[Operation], position: u32) -> Vec<Operation> {
+    let invoked = operations.iter().take_while(|operation| operation.invoked <= position);
+    let cut = |operation: &Operation| match operation.returned <= position {
+        true => *operation,
+        false => Operation { returned: OPEN, response: Response::Pending, ..*operation },
+    };
+    invoked.map(cut).collect()
+}
+
+/// Removes groups until the rest is minimal or the work limit is reached. Also returns whether it is minimal.
+fn minimize(
+    operations: Vec<Operation>,
+    checker: Checker,
+    grouping: Grouping,
+    has_time: HasTime,
+) -> (Vec<Operation>, bool) {
+    let groups = grouping(&operations);
+    let remaining_work = WORK_FACTOR * operations.len() + 100_000;
+    let mut minimizer = Minimizer { groups, operations, checker, has_time, remaining_work };
+    let last = minimizer.groups.iter().filter(|&&group| group != OPEN).max();
+    let mut selection = vec![true; last.map_or(0, |&last| last as usize + 1)];
+    if let Verdict::Violated(_, mut rows) = checker(&minimizer.operations) {
+        let mut core = vec![false; selection.len()];
+        rows.sort_unstable();
+        for (operation, &group) in minimizer.operations.iter().zip(&minimizer.groups) {
+            if group != OPEN && rows.binary_search(&operation.row).is_ok() {
+                core[group as usize] = true;
+            }
+        }
+        if minimizer.is_violated(&core) == Some(true) {
+            minimizer.retain(&core);
+            selection = core;
+        }
+    }
+    let is_minimal = minimize_by_prefixes(&mut minimizer, &selection);
+    minimizer.remove_redundant_reads();
+    (minimizer.operations, is_minimal)
+}
+
+/// The smallest violating subhistory found so far.
+struct Minimizer<'a> {
+    operations: Vec<Operation>,
+    /// The group of each operation.
+    groups: Vec<u32>,
+    checker: Checker<'a>,
+    has_time: HasTime<'a>,
+    remaining_work: usize,
+}
+
+impl Reducible for Minimizer<'_> {
+    /// Checks the selected groups. Returns `None` if the work or time limit is reached.
+    fn is_violated(&mut self, selection: &[bool]) -> Option<bool> {
+        let kept = |&(_, &group): &(&Operation, &u32)| Self::is_kept(selection, group);
+        let subhistory: Vec<Operation> =
+            self.operations.iter().zip(&self.groups).filter(kept).map(|(o, _)| *o).collect();
+        self.remaining_work = self
+            .remaining_work
+            .checked_sub(subhistory.len() + self.groups.len() / 16)
+            .filter(|_| (self.has_time)())?;
+        Some((self.checker)(&renumber(subhistory)).is_violated())
+    }
+
+    fn retain(&mut self, selection: &[bool]) {
+        let mut groups = self.groups.iter();
+        self.operations.retain(|_| groups.next().is_some_and(|&group| Self::is_kept(selection, group)));
+        self.groups.retain(|&group| Self::is_kept(selection, group));
+    }
+}
+
+impl Minimizer<'_> {
+    fn is_kept(selection: &[bool], group: u32) -> bool {
+        group == OPEN || selection[group as usize]
+    }
+
+    /// Removes the reads that the violation does not need, if the witness is small.
+    fn remove_redundant_reads(&mut self) {
+        let mut index = self.operations.len();
+        while index > 0 && self.operations.len() <= MAX_REFINED_OPERATIONS {
+            index -= 1;
+            if self.operations[index].role == Role::Read {
+                let mut rest = self.operations.clone();
+                rest.remove(index);
+                if (self.checker)(&renumber(rest)).is_violated() {
+                    self.operations.remove(index);
+                }
+            }
+        }
+    }
+}
+
+/// Renumbers the positions of a subhistory densely.
+fn renumber(mut subhistory: Vec<Operation>) -> Vec<Operation> {
+    let to_time = |position: u32| if position == OPEN { i64::MAX } else { i64::from(position) };
+    let times: Vec<(i64, i64)> =
+        subhistory.iter().map(|o| (i64::from(o.invoked), to_time(o.returned))).collect();
+    assign_positions(&mut subhistory, &times);
+    subhistory
+}

@@ -1,0 +1,11 @@
+//! History checking.
+//!
+//! * `reading`: columnar storage of histories, and file readers;
+//! * `linearizability`: type-specific algorithms and a general search;
+//! * `isolation`: transactional isolation levels;
+//! * `sessions`: session guarantees, causal consistency and staleness.
+
+pub mod isolation;
+pub mod linearizability;
+pub mod reading;
+pub mod sessions;

@@ -1,0 +1,144 @@
+//! Reader for Cobra's logs: one file per session. Each record is a letter followed by big-endian 64-bit words.
+//!
+//!     S transaction                            begins
+//!     W write key value                        keys and values are hashes
+//!     R writing-transaction write key value
+//!     C transaction                            commits;  A transaction  aborts
+//!
+//! Cobra gives each write an ID, which serves as the written value. If a client gave all writes the same ID,
+//! the value's hash is used instead. Reads of the initial state or of a missing key use reserved IDs.
+
+use super::history::{FAIL, FormatError, History, INFO, InterruptPoller, OK};
+use crate::history::reading::NIL;
+use crate::util::hashing::FastSet;
+
+const INITIAL: i64 = 0xbebe_ebee;
+const NOTHING: i64 = 0xdead_beef;
+/// The write ID used by clients that do not number their writes.
+const UNNUMBERED: i64 = 0xabdd_efee;
+/// The write IDs of the fences used by Cobra's garbage collection.
+const FENCES: [i64; 2] = [0x2333_2333, 0x6666_6666];
+
+/// A read whose writer is looked up after all files have been parsed.
+struct Source {
+    transaction: i64,
+    key: i64,
+    value: i64,
+}
+
+#[derive(Default)]
+struct Log {
+    history: History,
+    known: FastSet<i64>,
+    sources: Vec<Source>,
+    fences: u64,
+}
+
+/// Parses the logs of all sessions.
+pub fn read(files: &[&[u8]], poller: &InterruptPoller) -> Result<History, FormatError> {
+    let mut log = Log::default();
+    log.history.offsets.push(0);
+    for (number, file) in files.iter().enumerate() {
+        parse_session(&mut log, file, number, poller)
+            .map_err(|wrong| FormatError { file: number, ..wrong })?;
+    }
+    let known = |id| id != UNNUMBERED && log.known.contains(&id);
+    log.sources.retain(|read| !known(read.transaction));
+    let mut written = FastSet::default();
+    if !log.sources.is_empty() {
+        let writes = (0..log.history.kind.len()).filter(|&at| log.history.kind[at] == 1);
+        written.extend(writes.map(|at| (log.history.key[at], log.history.value[at])));
+    }
+    let is_elsewhere = |read: &&Source| !written.contains(&(read.key, read.value));
+    let elsewhere = log.sources.iter().filter(is_elsewhere).count() as u64;
+    log.history.note("reads of other files", elsewhere);
+    log.history.note("fence reads", log.fences);
+    Ok(log.history.finish_transactions())
+}
+
+fn parse_session(
+    log: &mut Log,
+    file: &[u8],
+    session: usize,
+    poller: &InterruptPoller,
+) -> Result<(), FormatError> {
+    let mut at = 0;
+    let mut open: Option<i64> = None;
+    while at < file.len() {
+        poller.tick()?;
+        let error_here = |message: String| FormatError { message, line: 0, byte: at as u64, file: 0 };
+        let letter = file[at];
+        let words = match letter {
+            b'S' | b'C' | b'A' => 1,
+            b'W' => 3,
+            b'R' => 4,
+            other => return Err(error_here(format!("no record begins with the byte {other}"))),
+        };
+        let Some(record) = file.get(at + 1..at + 1 + 8 * words) else {
+            return Err(error_here("the file ends in the middle of a record".into()));
+        };
+        let word = |number: usize| {
+            let mut bytes = [0; 8];
+            bytes.copy_from_slice(&record[8 * number..8 * number + 8]);
+            i64::from_be_bytes(bytes)
+        };
+        match (letter, open) {
+            (b'S', None) => {
+                log.history.transaction(session as i64, INFO, at as u64);
+                if !log.known.insert(word(0)) {
+                    return Err(error_here(format!("transaction {} begins twice", word(0))));
+                }
+                open = Some(word(0));
+            }
+            (b'S', Some(id)) => return Err(error_here(format!("transaction {id} has not ended"))),
+            (_, None) => return Err(error_here("outside of a transaction".into())),
+            (b'W', _) => record_write(log, word(0), word(1), word(2)),
+            (b'R', _) => record_read(log, [word(0), word(1), word(2), word(3)]),
+            (_, Some(id)) if word(0) != id => {
+                return Err(error_here(format!("transaction {} ends inside of {id}", word(0))));
+            }
+            (end, _) => {
+                let row = log.history.outcome.len() - 1;
+                log.history.outcome[row] = if end == b'C' { OK } else { FAIL };
+                log.history.offsets.push(log.history.kind.len() as i64);
+                open = None;
+            }
+        }
+        at += 1 + 8 * words;
+    }
+    if open.is_some() {
+        log.history.offsets.push(log.history.kind.len() as i64);
+        log.history.note("transactions without an end", 1);
+    }
+    Ok(())
+}
+
+fn record_write(log: &mut Log, number: i64, key: i64, value: i64) {
+    let (key, value) =
+        (log.history.pool.integer(key), log.history.pool.integer(write_identity(number, value)));
+    log.history.kind.push(1);
+    log.history.key.push(key);
+    log.history.value.push(value);
+}
+
+fn record_read(log: &mut Log, [transaction, number, key, value]: [i64; 4]) {
+    let initial = |id| id == INITIAL || id == NOTHING;
+    if transaction == INITIAL && FENCES.contains(&number) {
+        log.fences += 1;
+        return;
+    }
+    let key = log.history.pool.integer(key);
+    let nothing = initial(transaction) && initial(number);
+    let value = if nothing { NIL } else { log.history.pool.integer(write_identity(number, value)) };
+    if !nothing {
+        log.sources.push(Source { transaction, key, value });
+    }
+    log.history.kind.push(0);
+    log.history.key.push(key);
+    log.history.value.push(value);
+}
+
+/// Returns the value that distinguishes this write from other writes to the same key.
+fn write_identity(number: i64, value: i64) -> i64 {
+    if number == UNNUMBERED { value } else { number }
+}

@@ -1,0 +1,105 @@
+//! Distributes records into bucket files by ranges of key hash or time: one pass of a distribution sort.
+
+use super::encoding::{Cursor, write_bytes};
+use super::record::Record;
+use crate::history::reading::table::mix;
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+/// The number of bytes buffered per bucket before they are written.
+const BUFFER_BYTES: usize = 1 << 15;
+
+/// The attribute that selects a record's bucket.
+#[derive(Clone, Copy)]
+pub enum PartitionKey {
+    Key,
+    Time,
+}
+
+/// A file of records.
+#[derive(Default)]
+pub struct Bucket {
+    pub path: PathBuf,
+    pub bytes: usize,
+    pub weight: usize,
+    /// The (minimum, maximum) of the key hashes and of the invocation times, indexed by `PartitionKey`.
+    pub ranges: [(i64, i64); 2],
+    /// Whether the bucket holds several keys. The hash range is not enough, because hashes can collide.
+    pub is_mixed: bool,
+    /// The line number of the first record.
+    pub line: i64,
+    key: Vec<u8>,
+    buffer: Vec<u8>,
+}
+
+impl Bucket {
+    fn add(&mut self, record: &Record, key: &[u8], measures: [i64; 2]) -> io::Result<()> {
+        if self.weight == 0 {
+            self.line = record.line;
+            (self.key, self.ranges) = (key.to_vec(), measures.map(|measure| (measure, measure)));
+        }
+        for ((low, high), measure) in self.ranges.iter_mut().zip(measures) {
+            (*low, *high) = (measure.min(*low), measure.max(*high));
+        }
+        self.is_mixed = self.is_mixed || self.key != key;
+        self.weight += record.weight();
+        write_bytes(&mut self.buffer, record.bytes);
+        if self.buffer.len() < BUFFER_BYTES { Ok(()) } else { self.flush() }
+    }
+
+    /// Appends the buffer to the file. The file is reopened each time, because there may be more buckets than
+    /// file descriptors.
+    fn flush(&mut self) -> io::Result<()> {
+        self.bytes += self.buffer.len();
+        File::options().create(true).append(true).open(&self.path)?.write_all(&self.buffer)?;
+        self.buffer.clear();
+        self.buffer.shrink_to(2 * BUFFER_BYTES);
+        Ok(())
+    }
+}
+
+/// Distributes records over buckets that divide a range evenly.
+pub struct Partitioner {
+    buckets: Vec<Bucket>,
+    by: PartitionKey,
+    low: i64,
+    width: u64,
+    /// Whether to take the key from arguments of the form `[key value]`. `has_pairs` is set once that
+    /// happens.
+    paired: bool,
+    pub has_pairs: bool,
+    /// The buffered start of an incomplete record.
+    rest: Vec<u8>,
+}
+
+impl Partitioner {
+    /// Creates `count` buckets (at least two), with the files `stem.0`, `stem.1`, ...
+    pub fn new(stem: &str, count: u64, by: PartitionKey, (low, high): (i64, i64), paired: bool) -> Self {
+        let bucket = |number| Bucket { path: format!("{stem}.{number}").into(), ..Bucket::default() };
+        let (buckets, width) = ((0..count).map(bucket).collect(), high.abs_diff(low) / count + 1);
+        Self { buckets, by, low, width, paired, has_pairs: false, rest: Vec::new() }
+    }
+
+    /// Distributes the next chunk of encoded records, which may end in the middle of a record.
+    pub fn distribute(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.rest.extend_from_slice(bytes);
+        let mut cursor = Cursor(&self.rest);
+        while let Some(mut record) = cursor.bytes().map(Record::new) {
+            let key = record.paired_key().filter(|_| self.paired);
+            self.has_pairs |= key.is_some();
+            let key = key.unwrap_or_else(|| record.values.skip());
+            let measures = [key.iter().fold(0, |hash, &byte| mix(hash, byte.into())) as i64, record.begin];
+            let number = measures[self.by as usize].abs_diff(self.low) / self.width;
+            self.buckets[number as usize].add(&record, key, measures)?;
+        }
+        self.rest.drain(..self.rest.len() - cursor.0.len());
+        Ok(())
+    }
+
+    /// Flushes the non-empty buckets and returns them in order.
+    pub fn close(&mut self) -> io::Result<Vec<Bucket>> {
+        let filled = self.buckets.drain(..).filter(|bucket| bucket.weight > 0);
+        filled.map(|mut bucket| bucket.flush().map(|()| bucket)).collect()
+    }
+}

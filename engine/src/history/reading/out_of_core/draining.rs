@@ -1,0 +1,139 @@
+//! Moves completed operations out of a recorder to bound its memory, while recording and validation continue.
+
+use super::encoding::{Cursor, encoded, write_bytes, write_value, write_varint};
+use super::record::Record;
+use super::sample::Sample;
+use crate::history::reading::columns::NEVER;
+use crate::history::reading::error::ReadError;
+use crate::history::reading::recorder::{Order, Recorder};
+use crate::history::reading::show::show;
+
+const IN_MEMORY_FIX: &str = "leave out {disk=}";
+
+/// Drains a recorder and keeps a summary of the drained operations.
+#[derive(Default)]
+pub struct Drain {
+    pub sample: Sample,
+    pub operations: u64,
+    /// Whether a process invoked an operation on a different key at the instant its previous operation
+    /// returned.
+    pub has_ties: bool,
+    notes: Vec<u8>,
+    /// The row count after the last drain and the size after the last pool compaction. Each step is repeated
+    /// only once its figure has doubled, which amortises the cost.
+    kept_rows: usize,
+    kept_size: usize,
+}
+
+impl Drain {
+    /// Removes the completed operations and returns their records. If `last` is set, also removes pending
+    /// ones.
+    pub fn take(&mut self, recorder: &mut Recorder, last: bool) -> Result<Vec<u8>, ReadError> {
+        check(recorder)?;
+        let (rows, by_time) = (recorder.columns.process.len(), is_by_time(recorder));
+        let (mut records, mut record, mut open) = (Vec::new(), Vec::new(), Vec::new());
+        if !last && rows <= 2 * self.kept_rows {
+            return Ok(records);
+        }
+        for row in 0..rows {
+            let state = recorder.processes.state_mut(recorder.columns.process[row]);
+            if state.pending == row as u32 && !last {
+                state.pending = open.len() as u32;
+                open.push(row as u32);
+                continue;
+            }
+            let back_to_back = by_time && self.check_back_to_back(recorder, row)?;
+            record.clear();
+            Record::encode(&mut record, &recorder.columns, row, by_time, back_to_back);
+            self.sample.add(&recorder.columns, row, &record);
+            write_bytes(&mut records, &record);
+            self.operations += 1;
+        }
+        self.take_notes(recorder);
+        recorder.select(&open);
+        recorder.has_header = true; // reject any later header, even if no rows remain
+        self.kept_rows = open.len();
+        if recorder.columns.size() > 2 * self.kept_size {
+            compact_pool(recorder);
+            self.kept_size = recorder.columns.size() + 64 * recorder.processes.all.len();
+        }
+        Ok(records)
+    }
+
+    /// Encodes the metadata that every partition needs: the ordering, the function names and the notes.
+    pub fn metadata(&self, recorder: &Recorder) -> Vec<u8> {
+        let (mut metadata, functions) = (vec![is_by_time(recorder).into()], &recorder.columns.functions);
+        write_varint(&mut metadata, functions.len() as u64);
+        functions.iter().for_each(|name| write_bytes(&mut metadata, name.as_bytes()));
+        [&metadata[..], &self.notes].concat()
+    }
+
+    /// Returns whether a row starts at the instant the previous operation of its process ended, and fails if
+    /// it starts earlier. A single partition does not have the data to determine this.
+    fn check_back_to_back(&mut self, recorder: &mut Recorder, row: usize) -> Result<bool, ReadError> {
+        let columns = &recorder.columns;
+        let (begin, end, key) = (columns.invoke_time[row], columns.return_time[row], columns.key[row]);
+        let (free, before) = &mut recorder.processes.state_mut(columns.process[row]).drained;
+        if begin < *free {
+            let process_name = show(&columns.pool, columns.process[row]);
+            let message = format!(
+                "process {process_name} calls at {begin}, but its operation on an earlier line runs until {free}"
+            );
+            let fix =
+                "out-of-core checking needs the operations of each process in order: sort them by call time";
+            return Err(ReadError::line(columns.line[row] as u64, message).fix(fix));
+        }
+        let back_to_back = begin == *free;
+        self.has_ties |= back_to_back && key != *before;
+        (*free, *before) = (if end == NEVER { begin } else { end }, key);
+        Ok(back_to_back)
+    }
+
+    fn take_notes(&mut self, recorder: &mut Recorder) {
+        let by_time = is_by_time(recorder);
+        for note in recorder.columns.notes.drain(..) {
+            write_varint(&mut self.notes, note.line);
+            write_bytes(&mut self.notes, note.phase.as_bytes());
+            write_bytes(&mut self.notes, note.name.as_bytes());
+            write_value(&mut self.notes, &recorder.columns.pool, note.detail);
+            write_varint(&mut self.notes, if by_time { note.time } else { note.position } as u64);
+        }
+    }
+}
+
+fn is_by_time(recorder: &Recorder) -> bool {
+    recorder.has_whole_operations == Some(true) || recorder.order == Order::Times
+}
+
+/// Rejects histories that can only be checked or validated in memory.
+fn check(recorder: &mut Recorder) -> Result<(), ReadError> {
+    recorder.check_order()?;
+    let (message, fix) = if !recorder.spans.is_empty() {
+        ("transactions span several keys and cannot be checked out of core", IN_MEMORY_FIX)
+    } else if !recorder.anonymous.is_empty() {
+        ("operations without a process cannot be checked out of core", IN_MEMORY_FIX)
+    } else if !recorder.indices.is_sorted_by(|one, next| one < next) {
+        (
+            "indices must increase from line to line, or out-of-core checking could miss a duplicate",
+            "leave them out",
+        )
+    } else {
+        recorder.indices.drain(..recorder.indices.len().saturating_sub(1));
+        return Ok(());
+    };
+    Err(ReadError::line(0, message).fix(fix))
+}
+
+/// Rebuilds the pool without the values that only drained operations used.
+fn compact_pool(recorder: &mut Recorder) {
+    let columns = &mut recorder.columns;
+    let old = std::mem::take(&mut columns.pool);
+    let mut reintern = |code: &mut i64| *code = Cursor(&encoded(&old, &[*code])).value(&mut columns.pool);
+    for mut state in std::mem::take(&mut recorder.processes).all {
+        reintern(&mut state.process);
+        reintern(&mut state.drained.1);
+        let place = recorder.processes.state_mut(state.process);
+        *place = state;
+    }
+    [&mut columns.process, &mut columns.key, &mut columns.argument].into_iter().flatten().for_each(reintern);
+}

@@ -1,0 +1,147 @@
+//! Canonical, pool-independent byte encoding: two values are equal exactly if their encodings are.
+
+use crate::history::reading::pool::{ATOM_BASE, COMPOUND_BASE, Kind, NIL, Pool};
+
+/// Tags in the two low bits of a value's first varint. The other bits hold an integer, or a 3-bit kind and a
+/// length.
+const INTEGER: u64 = 0;
+pub const NOTHING: u64 = 1;
+const ATOM: u64 = 2;
+const COMPOUND: u64 = 3;
+/// The first varint of a two-element list.
+pub const PAIR: u64 = 2 << 5 | COMPOUND;
+const KINDS: [Kind; 3] = [Kind::List, Kind::Set, Kind::Map];
+
+/// Writes an unsigned LEB128 integer: seven bits per byte, least significant first.
+pub fn write_varint(into: &mut Vec<u8>, mut number: u64) {
+    while number >= 128 {
+        into.push(number as u8 | 128);
+        number >>= 7;
+    }
+    into.push(number as u8);
+}
+
+/// Writes a length-prefixed byte string.
+pub fn write_bytes(into: &mut Vec<u8>, bytes: &[u8]) {
+    write_varint(into, bytes.len() as u64);
+    into.extend_from_slice(bytes);
+}
+
+/// Writes an interval as its start and its duration, which usually takes fewer bytes than its end.
+pub fn write_interval(into: &mut Vec<u8>, (begin, end): (i64, i64)) {
+    write_varint(into, begin as u64);
+    write_varint(into, end.wrapping_sub(begin) as u64);
+}
+
+/// Writes the value that `code` denotes in `pool`.
+pub fn write_value(into: &mut Vec<u8>, pool: &Pool, code: i64) {
+    match code {
+        NIL => write_varint(into, NOTHING),
+        _ if code < COMPOUND_BASE => write_varint(into, ((code << 1 ^ code >> 63) as u64) << 2 | INTEGER),
+        COMPOUND_BASE..ATOM_BASE => write_compound(into, pool, code),
+        _ => {
+            let (kind, bytes) = pool.atom_of(code).expect("the code is of this pool");
+            write_varint(into, (bytes.len() as u64) << 5 | u64::from(kind) << 2 | ATOM);
+            into.extend_from_slice(bytes);
+        }
+    }
+}
+
+fn write_compound(into: &mut Vec<u8>, pool: &Pool, code: i64) {
+    let kind = KINDS[pool.kinds[(code - COMPOUND_BASE) as usize] as usize];
+    let items = pool.items_of(code, kind).unwrap_or_default();
+    write_varint(into, (items.len() as u64) << 5 | (kind as u64) << 2 | COMPOUND);
+    if kind == Kind::List {
+        return items.iter().for_each(|&item| write_value(into, pool, item));
+    }
+    // Sort by encoding, because the order of codes differs between pools.
+    let entries = items.chunks(if kind == Kind::Map { 2 } else { 1 });
+    let mut entries: Vec<_> = entries.map(|entry| encoded(pool, entry)).collect();
+    entries.sort_unstable();
+    into.extend(entries.concat());
+}
+
+/// Returns the concatenated encodings of the values.
+pub fn encoded(pool: &Pool, codes: &[i64]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    codes.iter().for_each(|&code| write_value(&mut bytes, pool, code));
+    bytes
+}
+
+/// A decoder over the unread part of an encoded buffer.
+#[derive(Clone, Copy)]
+pub struct Cursor<'a>(pub &'a [u8]);
+
+impl<'a> Cursor<'a> {
+    pub fn number(&mut self) -> u64 {
+        self.try_number().expect("a record is complete")
+    }
+
+    fn try_number(&mut self) -> Option<u64> {
+        let mut number = 0;
+        for (at, &byte) in self.0.iter().enumerate() {
+            number |= u64::from(byte & 127) << (7 * at);
+            if byte < 128 {
+                self.0 = &self.0[at + 1..];
+                return Some(number);
+            }
+        }
+        None
+    }
+
+    /// Reads a length-prefixed byte string. If it is incomplete, returns `None` and consumes nothing.
+    pub fn bytes(&mut self) -> Option<&'a [u8]> {
+        let mut ahead = *self;
+        let length = ahead.try_number()?;
+        let bytes;
+        (bytes, self.0) = ahead.0.split_at_checked(length as usize)?;
+        Some(bytes)
+    }
+
+    pub fn text(&mut self) -> String {
+        String::from_utf8_lossy(self.bytes().unwrap_or_default()).into_owned()
+    }
+
+    pub fn interval(&mut self) -> (i64, i64) {
+        let begin = self.number() as i64;
+        (begin, begin.wrapping_add(self.number() as i64))
+    }
+
+    /// Decodes the next value and returns its code in `pool`.
+    pub fn value(&mut self, pool: &mut Pool) -> i64 {
+        let first = self.number();
+        let (kind, length) = ((first >> 2 & 7) as u8, (first >> 5) as usize);
+        match first & 3 {
+            INTEGER => (first >> 3) as i64 ^ -i64::from(kind & 1),
+            NOTHING => NIL,
+            ATOM => {
+                let bytes;
+                (bytes, self.0) = self.0.split_at(length);
+                pool.intern(kind, bytes)
+            }
+            _ => {
+                let mut items: Vec<i64> = (0..length).map(|_| self.value(pool)).collect();
+                match KINDS[kind as usize] {
+                    Kind::List => pool.compound(Kind::List, &items),
+                    Kind::Set => pool.set(&mut items),
+                    Kind::Map => {
+                        let mut pairs: Vec<_> = items.chunks(2).map(|pair| (pair[0], pair[1])).collect();
+                        pool.map(&mut pairs).expect("an encoded map has distinct keys")
+                    }
+                }
+            }
+        }
+    }
+
+    /// Skips the next value and returns its encoding.
+    pub fn skip(&mut self) -> &'a [u8] {
+        let all = self.0;
+        let first = self.number();
+        match first & 3 {
+            ATOM => self.0 = &self.0[(first >> 5) as usize..],
+            COMPOUND => (0..first >> 5).for_each(|_| _ = self.skip()),
+            _ => {}
+        }
+        &all[..all.len() - self.0.len()]
+    }
+}

@@ -1,0 +1,62 @@
+//! A representative sample of a history, used to detect its data type, function names and conventions.
+//!
+//! It has a few operations of each kind (function, outcome and value types), so that a test of whether some
+//! or all operations are of a kind gives the same result as on the full history.
+
+use super::encoding::write_bytes;
+use crate::history::reading::columns::Columns;
+use crate::history::reading::conventions::pair;
+use crate::history::reading::pool::{ATOM_BASE, BOOL, COMPOUND_BASE, NIL, Pool};
+use crate::util::hashing::FastMap;
+
+/// The first record of each kind, plus the first with a different integer argument. The second record
+/// distinguishes real arguments from a constant such as a timeout.
+#[derive(Default)]
+pub struct Sample {
+    pub records: Vec<u8>,
+    /// The argument seen for each kind, or `None` once two different ones have been seen.
+    arguments: FastMap<u64, Option<i64>>,
+}
+
+impl Sample {
+    /// Keeps a row's record if it is the first of its kind, or the first with a different argument.
+    pub fn add(&mut self, columns: &Columns, row: usize, record: &[u8]) {
+        let (pool, argument, result) = (&columns.pool, columns.argument[row], columns.result[row]);
+        let [argument_pair, result_pair] =
+            [argument, result].map(|code| pair(pool, code).unwrap_or((NIL, code)));
+        let parts = [
+            columns.process[row],
+            columns.key[row],
+            argument,
+            result,
+            argument_pair.0,
+            argument_pair.1,
+            result_pair.1,
+        ];
+        let echoes =
+            u64::from(argument_pair.0 == result_pair.0) << 1 | u64::from(argument_pair.1 == result_pair.1);
+        let first = u64::from(columns.function[row]) << 4 | u64::from(columns.outcome[row]) << 2 | echoes;
+        let kind = parts.iter().fold(first, |kind, &code| kind << 5 | u64::from(shape(pool, code)));
+        let number = argument_pair.1.min(COMPOUND_BASE);
+        let is_new = match self.arguments.get_mut(&kind) {
+            Some(only) => only.take_if(|only| *only != number).is_some(),
+            None => self.arguments.insert(kind, Some(number)).is_none(),
+        };
+        if is_new {
+            write_bytes(&mut self.records, record);
+        }
+    }
+}
+
+/// Returns a 5-bit type tag. Pairs and the possible success flags (0, 1, false, true) have their own tags.
+fn shape(pool: &Pool, code: i64) -> u8 {
+    match code {
+        0 | 1 => code as u8,
+        NIL => 2,
+        _ if code < COMPOUND_BASE => 3,
+        _ if pair(pool, code).is_some() => 4,
+        COMPOUND_BASE..ATOM_BASE => 5 + pool.kinds[(code - COMPOUND_BASE) as usize],
+        _ if pool.atom_of(code) == Some((BOOL, &[0])) => 8,
+        _ => 9 + pool.atom_kinds[(code - ATOM_BASE) as usize],
+    }
+}

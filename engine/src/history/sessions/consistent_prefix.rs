@@ -1,0 +1,337 @@
+//! Consistent prefix: one order of all writes respects every session's write order, and each operation reads
+//! the state after some prefix of it (Terry, "Replicated data consistency explained through baseball", CACM
+//! 2013).
+//!
+//! A *unit* is an operation or transaction: its writes are atomic and its reads see one prefix. Unit u has a
+//! commit node 2u and a snapshot node 2u + 1. If the version orders of all keys read together are known,
+//! acyclicity decides the level. Otherwise, saturation may find an unavoidable cycle, an order close to real
+//! time may prove the level, or a small history is searched exhaustively. The result can remain undecided, as
+//! the problem is NP-complete (Biswas and Enea 2019).
+
+use super::accesses::{Accesses, INITIAL, NONE};
+use super::validation::{Requirements, VersionOrders, is_valid_order};
+use super::version_orders::{KnownOrders, OrderKind};
+use super::{combined_guarantees, exhaustive};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
+use crate::util::hashing::FastMap;
+
+pub enum PrefixVerdict {
+    Holds,
+    /// A cycle of units, each represented by one of its accesses.
+    Violated(Vec<u32>),
+    /// The exhaustive search found no valid order.
+    NoValidOrder,
+    Undecided,
+}
+
+/// The accesses grouped into units (operations or transactions).
+pub struct Units {
+    /// The unit of each access.
+    pub by_access: Vec<u32>,
+    pub count: usize,
+    /// Per unit: the (key, source) of its external reads.
+    pub reads: Vec<Vec<(u32, u32)>>,
+    /// Per unit: one of its writes and one of its reads, to represent it in a witness.
+    writer: Vec<u32>,
+    reader: Vec<u32>,
+}
+
+impl Units {
+    /// Returns the node that precedes all writes to a key.
+    pub fn initial_node(&self, key: u32) -> u32 {
+        3 * self.count as u32 + key
+    }
+
+    /// Returns the node that follows everything the unit's session had seen up to that unit.
+    pub fn session_node(&self, unit: u32) -> u32 {
+        2 * self.count as u32 + unit
+    }
+
+    /// Returns the total number of commit, snapshot, session and initial nodes.
+    fn node_count(&self, accesses: &Accesses) -> usize {
+        3 * self.count + accesses.key_count
+    }
+}
+
+const MAX_SATURATION_STEPS: u64 = 60_000_000;
+
+/// Checks consistent prefix together with the additional `requirements`.
+pub fn check_consistent_prefix(
+    accesses: &Accesses,
+    orders: &KnownOrders,
+    requirements: &Requirements,
+    budget: &Budget,
+) -> Result<PrefixVerdict, StopReason> {
+    let units = group_into_units(accesses);
+    let mut edges = forced_edges(accesses, orders, &units);
+    if requirements.session_guarantees {
+        edges.extend(combined_guarantees::guarantee_edges(accesses, &units));
+    }
+    let verdict = check_by_saturation(accesses, orders, &units, (&mut edges, requirements), budget)?;
+    if !matches!(verdict, PrefixVerdict::Undecided) {
+        return Ok(verdict);
+    }
+    Ok(
+        match exhaustive::has_valid_order(
+            accesses,
+            &units,
+            (units.node_count(accesses), &edges),
+            requirements,
+            budget,
+        )? {
+            Some(true) => PrefixVerdict::Holds,
+            Some(false) => PrefixVerdict::NoValidOrder,
+            None => PrefixVerdict::Undecided,
+        },
+    )
+}
+
+/// Adds derived edges until there is a cycle, a valid order, or no more progress.
+fn check_by_saturation(
+    accesses: &Accesses,
+    orders: &KnownOrders,
+    units: &Units,
+    (edges, requirements): (&mut Vec<(u32, u32)>, &Requirements),
+    budget: &Budget,
+) -> Result<PrefixVerdict, StopReason> {
+    let to_violation = |cycle: Vec<u32>| {
+        let access_of = |node: u32| {
+            let unit = (node / 2) as usize;
+            if node % 2 == 0 { units.writer[unit] } else { units.reader[unit] }
+        };
+        let unit_nodes = cycle.into_iter().filter(|&node| node < 2 * units.count as u32);
+        PrefixVerdict::Violated(unit_nodes.map(access_of).collect())
+    };
+    let mut unordered_counts = vec![0; accesses.key_count];
+    (0..accesses.len())
+        .filter(|&access| accesses.is_unordered[access])
+        .for_each(|access| unordered_counts[accesses.key[access] as usize] += 1);
+    let is_order_unknown =
+        |key: u32| orders.kinds[key as usize] != OrderKind::Total || unordered_counts[key as usize] > 1;
+    let undecided_units: Vec<usize> = (0..units.count)
+        .filter(|&unit| {
+            units.reads[unit].len() > 1 && units.reads[unit].iter().any(|&(key, _)| is_order_unknown(key))
+        })
+        .collect();
+    let node_count = units.node_count(accesses);
+    let is_valid = |edges: &[(u32, u32)], order: &[u32]| {
+        is_valid_order(
+            accesses,
+            units,
+            (node_count, edges),
+            &version_orders_of(accesses, orders, units, order),
+            requirements,
+        )
+    };
+    let begins = node_times(accesses, units, &accesses.begin);
+    let order_by_completion =
+        |graph: &Digraph| graph.topological_order_by(&node_times(accesses, units, &accesses.end));
+    let mut steps_left = MAX_SATURATION_STEPS;
+    loop {
+        let graph = Digraph::new(node_count, edges);
+        match graph.topological_order_by(&begins) {
+            None => return Ok(to_violation(graph.find_short_cycle().unwrap_or_default())),
+            Some(_) if undecided_units.is_empty() && !requirements.uses_real_time() => {
+                return Ok(PrefixVerdict::Holds);
+            }
+            Some(order) if is_valid(edges, &order) => return Ok(PrefixVerdict::Holds),
+            Some(_)
+                if requirements.uses_real_time()
+                    && order_by_completion(&graph).is_some_and(|order| is_valid(edges, &order)) =>
+            {
+                return Ok(PrefixVerdict::Holds);
+            }
+            Some(_) if steps_left == 0 => return Ok(PrefixVerdict::Undecided),
+            Some(_) => {}
+        }
+        budget.poll()?;
+        let derived =
+            derive_edges(orders, units, &undecided_units, (node_count, &*edges), &mut steps_left, budget)?;
+        if derived.is_empty() {
+            return Ok(PrefixVerdict::Undecided);
+        }
+        edges.extend(derived);
+    }
+}
+
+fn group_into_units(accesses: &Accesses) -> Units {
+    let mut unit_ids: FastMap<u32, u32> = FastMap::default();
+    let mut units = Units { by_access: Vec::new(), count: 0, reads: vec![], writer: vec![], reader: vec![] };
+    for access in 0..accesses.len() {
+        let next = unit_ids.len() as u32;
+        let unit = *unit_ids.entry(accesses.row[access]).or_insert(next);
+        if unit == next {
+            units.reads.push(Vec::new());
+            units.writer.push(NONE);
+            units.reader.push(NONE);
+        }
+        units.by_access.push(unit);
+        let source = accesses.source[access];
+        if accesses.is_write[access] {
+            units.writer[unit as usize] = access as u32;
+        } else if source == INITIAL || accesses.row[source as usize] != accesses.row[access] {
+            units.reader[unit as usize] = access as u32;
+            let read = (accesses.key[access], source);
+            if !units.reads[unit as usize].contains(&read) {
+                units.reads[unit as usize].push(read);
+            }
+        }
+    }
+    units.count = unit_ids.len();
+    units
+}
+
+/// Returns the time of each commit and snapshot node; `i64::MIN` for the other nodes.
+fn node_times(accesses: &Accesses, units: &Units, access_times: &[i64]) -> Vec<i64> {
+    let mut times = vec![i64::MIN; units.node_count(accesses)];
+    for (&unit, &time) in units.by_access.iter().zip(access_times) {
+        let unit = 2 * unit as usize;
+        (times[unit], times[unit + 1]) = (time, time);
+    }
+    times
+}
+
+/// Returns the edges that every valid order respects.
+fn forced_edges(accesses: &Accesses, orders: &KnownOrders, units: &Units) -> Vec<(u32, u32)> {
+    let mut edges = Vec::new();
+    let mut last_writes = vec![NONE; accesses.len()];
+    for access in 0..accesses.len() {
+        let predecessor = accesses.predecessor[access];
+        if predecessor != NONE {
+            last_writes[access] = if accesses.is_write[predecessor as usize] {
+                predecessor
+            } else {
+                last_writes[predecessor as usize]
+            };
+        }
+        if accesses.is_write[access] && last_writes[access] != NONE {
+            edges.push((2 * units.by_access[last_writes[access] as usize], 2 * units.by_access[access]));
+        }
+    }
+    let pair = |&(a, b): &(u32, u32)| (2 * units.by_access[a as usize], 2 * units.by_access[b as usize]);
+    edges.extend(accesses.write_order.iter().map(pair));
+    edges.retain(|(a, b)| a != b);
+    for key in 0..accesses.key_count as u32 {
+        let writes = orders.key_writes(key as usize).iter();
+        edges.extend(writes.map(|&write| (units.initial_node(key), 2 * units.by_access[write as usize])));
+    }
+    let ranked = sort_versions(accesses, orders);
+    for (unit, reads) in (0..).zip(&units.reads) {
+        if !reads.is_empty() && units.writer[unit as usize] != NONE {
+            edges.push((2 * unit + 1, 2 * unit));
+        }
+        for &(key, source) in reads {
+            if source != INITIAL {
+                edges.push((2 * units.by_access[source as usize], 2 * unit + 1));
+            }
+            if source == INITIAL {
+                edges.push((2 * unit + 1, units.initial_node(key)));
+            } else if orders.kinds[key as usize] == OrderKind::Total {
+                let newer = ranked[key as usize][orders.rank[source as usize] as usize + 1..].iter();
+                let writer = units.by_access[source as usize];
+                if let Some(next) =
+                    newer.map(|&write| units.by_access[write as usize]).find(|&other| other != writer)
+                {
+                    edges.push((2 * unit + 1, 2 * next));
+                }
+            }
+        }
+    }
+    edges
+}
+
+/// Returns, for each key with a total version order, its writes in that order.
+fn sort_versions(accesses: &Accesses, orders: &KnownOrders) -> Vec<Vec<u32>> {
+    let is_total = |key: &usize| orders.kinds[*key] == OrderKind::Total;
+    let mut versions = vec![Vec::new(); accesses.key_count];
+    for key in (0..accesses.key_count).filter(is_total) {
+        versions[key] = orders.key_writes(key).to_vec();
+        versions[key].sort_unstable_by_key(|&write| orders.rank[write as usize]);
+    }
+    versions
+}
+
+/// Returns the writing units of each key, sorted by a topological order of the nodes.
+fn version_orders_of(
+    accesses: &Accesses,
+    orders: &KnownOrders,
+    units: &Units,
+    order: &[u32],
+) -> VersionOrders {
+    let mut position = vec![0u32; order.len()];
+    order.iter().enumerate().for_each(|(index, &node)| position[node as usize] = index as u32);
+    let key_writers = |key| {
+        let mut writers: Vec<u32> =
+            orders.key_writes(key).iter().map(|&index| units.by_access[index as usize]).collect();
+        writers.sort_unstable_by_key(|&unit| position[2 * unit as usize]);
+        writers.dedup();
+        writers
+    };
+    (0..accesses.key_count).map(key_writers).collect()
+}
+
+/// Returns the edges implied by two rules: a write within a snapshot precedes the version read from it, and a
+/// write after the version read is outside the snapshot.
+fn derive_edges(
+    orders: &KnownOrders,
+    units: &Units,
+    undecided_units: &[usize],
+    (node_count, edges): (usize, &[(u32, u32)]),
+    steps_left: &mut u64,
+    budget: &Budget,
+) -> Result<Vec<(u32, u32)>, StopReason> {
+    let forward = Digraph::new(node_count, edges);
+    let reversed: Vec<(u32, u32)> = edges.iter().map(|&(a, b)| (b, a)).collect();
+    let backward = Digraph::new(node_count, &reversed);
+    let mut derived = Vec::new();
+    let mut visit_epochs = vec![u32::MAX; node_count];
+    let mut epoch = 0;
+    for &unit in undecided_units {
+        let snapshot = 2 * unit as u32 + 1;
+        for (graph, start, key, source) in units.reads[unit].iter().flat_map(|&(key, source)| {
+            let source_node = if source == INITIAL { snapshot } else { 2 * units.by_access[source as usize] };
+            [(&backward, snapshot, key, source), (&forward, source_node, key, source)]
+        }) {
+            epoch += 1;
+            let mut worklist = vec![start];
+            while let Some(node) = worklist.pop() {
+                budget.tick(1)?;
+                *steps_left = steps_left.saturating_sub(1);
+                for &other in graph.successors(node) {
+                    if std::mem::replace(&mut visit_epochs[other as usize], epoch) != epoch {
+                        worklist.push(other);
+                    }
+                }
+            }
+            if *steps_left == 0 {
+                return Ok(derived);
+            }
+            for &write in orders.key_writes(key as usize) {
+                let commit = 2 * units.by_access[write as usize];
+                let is_same_unit =
+                    source != INITIAL && units.by_access[source as usize] == units.by_access[write as usize];
+                if is_same_unit || source == INITIAL || visit_epochs[commit as usize] != epoch {
+                    continue;
+                }
+                let is_backward = start == snapshot;
+                let edge = if is_backward {
+                    (commit, 2 * units.by_access[source as usize])
+                } else {
+                    (snapshot, commit)
+                };
+                let successors = if edge.0 == snapshot {
+                    forward.successors(snapshot)
+                } else {
+                    forward.successors(commit)
+                };
+                if !successors.contains(&edge.1) {
+                    derived.push(edge);
+                }
+            }
+        }
+    }
+    derived.sort_unstable();
+    derived.dedup();
+    Ok(derived)
+}

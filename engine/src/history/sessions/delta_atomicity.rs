@@ -1,0 +1,183 @@
+//! Computes the least delta for which a register is delta-atomic (Golab, Li, Shah, "Analyzing consistency
+//! properties for fun and profit", PODC 2011).
+//!
+//! A history is delta-atomic if it becomes atomic when every read's invocation is moved delta earlier. It is
+//! atomic if there are no two versions such that an operation on each completes before an operation on the
+//! other is invoked (Gibbons and Korach 1997). Each such pair needs some minimum delta, and the result is
+//! their maximum.
+
+use super::version_orders::OrderKind;
+use super::versions::{KeyHistory, Version};
+
+/// Bounds on the least delta or k of one key, equal if it is exact. `i64::MAX` means that no value suffices.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct StalenessBounds {
+    pub lower: i64,
+    pub upper: i64,
+    /// The reason for the lower bound.
+    pub witness: StalenessWitness,
+}
+
+/// The versions that force a lower bound. A pair is (version read late, newer version).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StalenessWitness {
+    /// There is no such pair: the bound is trivial or comes from an exhaustive search.
+    None,
+    /// Real time orders the two versions.
+    RealTimeOrder(u32, u32),
+    /// In either order, the older version was read late. The order given needs the smaller delta.
+    EitherOrder(u32, u32),
+    /// Several versions were written after this one took effect and before it was read.
+    ManyNewer(u32),
+    /// The known version order orders the two versions.
+    VersionOrder(u32, u32),
+}
+
+/// Returns bounds on the least delta of a key.
+pub fn compute_delta(history: &KeyHistory) -> StalenessBounds {
+    if history.future_read.is_some() {
+        return StalenessBounds { lower: i64::MAX, upper: i64::MAX, witness: StalenessWitness::None };
+    }
+    match history.order_kind {
+        OrderKind::Total => delta_for_order(history, &identity_order(history)),
+        OrderKind::Partial => {
+            let unordered = delta_over_all_orders(history);
+            let ordered =
+                topological_order(history).map_or(unordered, |order| delta_for_order(history, &order));
+            StalenessBounds { upper: ordered.upper.max(unordered.lower), ..unordered }
+        }
+        OrderKind::SessionsOnly | OrderKind::Contradictory => delta_over_all_orders(history),
+    }
+}
+
+pub fn identity_order(history: &KeyHistory) -> Vec<u32> {
+    (0..history.versions.len() as u32).collect()
+}
+
+/// Returns a version order that respects the known edges and is close to real time.
+pub fn topological_order(history: &KeyHistory) -> Option<Vec<u32>> {
+    let mut edges = history.edges.clone();
+    edges.extend((1..history.versions.len() as u32).map(|id| (0, id)));
+    let zone_starts: Vec<i64> = history.versions.iter().map(Version::zone_start).collect();
+    crate::util::digraph::Digraph::new(history.versions.len(), &edges).topological_order_by(&zone_starts)
+}
+
+/// Returns the least delta for a given version order: the longest time from a newer version's finish to an
+/// older version's last read.
+pub fn delta_for_order(history: &KeyHistory, order: &[u32]) -> StalenessBounds {
+    let versions = &history.versions;
+    let mut worst = StalenessBounds { lower: 0, upper: 0, witness: StalenessWitness::None };
+    let mut earliest_newer = None::<(i64, u32)>;
+    for &id in order.iter().rev() {
+        let version = &versions[id as usize];
+        if let Some((finish, newer)) = earliest_newer {
+            if version.start > finish {
+                return StalenessBounds {
+                    lower: i64::MAX,
+                    upper: i64::MAX,
+                    witness: StalenessWitness::VersionOrder(id, newer),
+                };
+            }
+            let lag = history.lag(version.last_read, finish);
+            if lag > worst.lower {
+                worst = StalenessBounds {
+                    lower: lag,
+                    upper: lag,
+                    witness: StalenessWitness::VersionOrder(id, newer),
+                };
+            }
+        }
+        if earliest_newer.is_none_or(|(finish, _)| version.finish < finish) {
+            earliest_newer = Some((version.finish, id));
+        }
+    }
+    worst
+}
+
+/// Returns the least delta over all version orders, in expected O(n log n).
+///
+/// Versions are visited in random order. A full pass is needed only when one raises the maximum, which
+/// happens O(log n) times in expectation.
+fn delta_over_all_orders(history: &KeyHistory) -> StalenessBounds {
+    let versions = &history.versions;
+    let mut by_finish: Vec<u32> = (0..versions.len() as u32).collect();
+    by_finish.sort_unstable_by_key(|&id| versions[id as usize].finish);
+    let finishes: Vec<i64> = by_finish.iter().map(|&id| versions[id as usize].finish).collect();
+    let mut worst = StalenessBounds { lower: 0, upper: 0, witness: StalenessWitness::None };
+    let mut latest = latest_invocations(history, &by_finish, 0);
+    for id in shuffled_ids(versions.len() as u32) {
+        let version = &versions[id as usize];
+        let count =
+            finishes.partition_point(|&finish| finish < last_invocation(history, version, worst.lower));
+        let Some(&top) = count.checked_sub(1).and_then(|last| latest.get(last)) else { continue };
+        let other = if top[0].1 == id { top[1] } else { top[0] };
+        if other.0 <= version.finish {
+            continue;
+        }
+        for (index, other) in versions.iter().enumerate().filter(|&(index, _)| index != id as usize) {
+            let (delta, witness) = delta_for_pair(history, (version, id), (other, index as u32));
+            if delta > worst.lower {
+                worst = StalenessBounds { lower: delta, upper: delta, witness };
+            }
+        }
+        latest = latest_invocations(history, &by_finish, worst.lower);
+    }
+    worst
+}
+
+/// Returns the last invocation among a version's operations, with its reads moved `delta` earlier.
+fn last_invocation(history: &KeyHistory, version: &Version, delta: i64) -> i64 {
+    version.start.max(history.move_earlier(version.last_read, delta))
+}
+
+/// Returns, for each prefix of `by_finish`, the two latest `last_invocation`s with their version ids.
+fn latest_invocations(history: &KeyHistory, by_finish: &[u32], delta: i64) -> Vec<[(i64, u32); 2]> {
+    let mut top = [(i64::MIN, u32::MAX); 2];
+    let mut prefixes = Vec::with_capacity(by_finish.len());
+    for &id in by_finish {
+        let entry = (last_invocation(history, &history.versions[id as usize], delta), id);
+        if entry.0 > top[0].0 {
+            top = [entry, top[0]];
+        } else if entry.0 > top[1].0 {
+            top[1] = entry;
+        }
+        prefixes.push(top);
+    }
+    prefixes
+}
+
+/// Returns the least delta at which two versions do not conflict, with its witness.
+fn delta_for_pair(
+    history: &KeyHistory,
+    (a, a_id): (&Version, u32),
+    (b, b_id): (&Version, u32),
+) -> (i64, StalenessWitness) {
+    if a.finish >= last_invocation(history, b, 0) || b.finish >= last_invocation(history, a, 0) {
+        return (0, StalenessWitness::None);
+    }
+    // b can precede a if its write is invoked before a finishes and its reads are moved that far; and vice
+    // versa.
+    let delta_b_first = if b.start <= a.finish { history.lag(b.last_read, a.finish) } else { i64::MAX };
+    let delta_a_first = if a.start <= b.finish { history.lag(a.last_read, b.finish) } else { i64::MAX };
+    let (late, newer) = if delta_b_first <= delta_a_first { (b_id, a_id) } else { (a_id, b_id) };
+    let is_either_order = delta_b_first.max(delta_a_first) < i64::MAX;
+    (
+        delta_b_first.min(delta_a_first),
+        if is_either_order {
+            StalenessWitness::EitherOrder(late, newer)
+        } else {
+            StalenessWitness::RealTimeOrder(late, newer)
+        },
+    )
+}
+
+/// Returns a fixed pseudo-random permutation of `0..count`.
+fn shuffled_ids(count: u32) -> Vec<u32> {
+    let mut order: Vec<u32> = (0..count).collect();
+    let mut state = 0x9E37_79B9_7F4A_7C15u64;
+    for index in (1..count as usize).rev() {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        order.swap(index, ((state >> 33) % (index as u64 + 1)) as usize);
+    }
+    order
+}

@@ -1,0 +1,325 @@
+//! The four session guarantees of Terry et al. (PDIS 1994), each checked separately.
+//!
+//! A version order of a key is admissible if it respects the known write order and, unless that contradicts
+//! it, each session's order of its own writes. A session violates read-your-writes (monotonic reads) if, for
+//! some key, no admissible order puts every version it read at or after those it previously wrote (read).
+//! Monotonic writes and writes-follow-reads are global: they are violated if no order of all writes respects
+//! both the guarantee and the known write order.
+
+use super::accesses::{Accesses, INITIAL, NONE};
+use super::version_orders::{KnownOrders, OrderKind};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
+use crate::util::hashing::FastMap;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Guarantee {
+    ReadYourWrites,
+    MonotonicReads,
+    MonotonicWrites,
+    WritesFollowReads,
+}
+
+/// The first violation of a guarantee in one session.
+pub struct GuaranteeViolation {
+    pub session: u32,
+    /// The offending access.
+    pub access: u32,
+    /// The earlier access of the session that it conflicts with.
+    pub prior: u32,
+    /// If more than two versions are involved: a cycle of accesses, each of which must precede the next.
+    pub cycle: Vec<u32>,
+    /// Per step of the cycle that the session requires: its earlier access, and the read of the later
+    /// version.
+    pub cycle_reasons: Vec<Option<(u32, u32)>>,
+    /// The number of violations in the session.
+    pub count: u64,
+}
+
+/// Version `earlier` must precede `later`, because the read `access` follows `prior` in its session.
+#[derive(Clone, Copy)]
+struct Constraint {
+    earlier: u32,
+    later: u32,
+    access: u32,
+    prior: u32,
+}
+
+/// Returns the violations of a guarantee, at most one per session.
+pub fn find_violations(
+    accesses: &Accesses,
+    orders: &KnownOrders,
+    guarantee: Guarantee,
+    budget: &Budget,
+) -> Result<Vec<GuaranteeViolation>, StopReason> {
+    match guarantee {
+        Guarantee::ReadYourWrites | Guarantee::MonotonicReads => {
+            let tracks_writes = guarantee == Guarantee::ReadYourWrites;
+            SessionScan { accesses, orders, tracks_writes, violations: Vec::new() }.run(budget)
+        }
+        Guarantee::MonotonicWrites => check_write_order(accesses, false),
+        Guarantee::WritesFollowReads => check_write_order(accesses, true),
+    }
+}
+
+struct SessionScan<'a> {
+    accesses: &'a Accesses,
+    orders: &'a KnownOrders,
+    /// True for read-your-writes, false for monotonic reads.
+    tracks_writes: bool,
+    violations: Vec<GuaranteeViolation>,
+}
+
+/// The newest version of a key that a session has seen, and the access that saw it.
+#[derive(Clone, Copy)]
+struct NewestVersion {
+    session: u32,
+    version: u32,
+    access: u32,
+}
+
+/// The state of the session being scanned.
+#[derive(Default)]
+struct SessionState {
+    newest: Vec<NewestVersion>,
+    /// Per (key, writing session): the last version read, and the read.
+    last_reads: FastMap<(u32, u32), (u32, u32)>,
+    /// The constraints on each partially ordered key.
+    constraints: FastMap<u32, Vec<Constraint>>,
+    /// The session's writes to keys whose known write order contradicts session order.
+    own_writes: FastMap<u32, Vec<u32>>,
+}
+
+impl SessionScan<'_> {
+    fn run(mut self, budget: &Budget) -> Result<Vec<GuaranteeViolation>, StopReason> {
+        let accesses = self.accesses;
+        let unseen = NewestVersion { session: NONE, version: NONE, access: NONE };
+        let mut state = SessionState { newest: vec![unseen; accesses.key_count], ..SessionState::default() };
+        let mut start = 0;
+        while start < accesses.len() {
+            let session = accesses.session[start];
+            let end = start + accesses.session[start..].partition_point(|&other| other <= session);
+            for predecessor in self.inherited_accesses(start, end).into_iter().rev() {
+                self.record_access(session, predecessor, &mut state);
+            }
+            for access in start as u32..end as u32 {
+                budget.tick(1)?;
+                self.check_read(session, access, &mut state);
+                self.record_access(session, access, &mut state);
+            }
+            self.check_partial_orders(&mut state.constraints, budget)?;
+            state.last_reads.clear();
+            state.own_writes.clear();
+            start = end;
+        }
+        Ok(self.violations)
+    }
+
+    /// Returns the earlier accesses of an indeterminate compare-and-set's process, latest first.
+    fn inherited_accesses(&self, start: usize, end: usize) -> Vec<u32> {
+        let accesses = self.accesses;
+        let mut inherited = Vec::new();
+        if accesses.is_write[start..end].iter().any(|&is_write| !is_write) {
+            let mut predecessor = accesses.predecessor[start];
+            while predecessor != NONE {
+                inherited.push(predecessor);
+                predecessor = accesses.predecessor[predecessor as usize];
+            }
+        }
+        inherited
+    }
+
+    /// Checks a read against the newest version that its session has seen.
+    fn check_read(&mut self, session: u32, access: u32, state: &mut SessionState) {
+        let key = self.accesses.key[access as usize];
+        let newest = state.newest[key as usize];
+        let later = self.accesses.source[access as usize];
+        if self.accesses.is_write[access as usize] || newest.session != session {
+            return;
+        }
+        let constraint = Constraint { earlier: newest.version, later, access, prior: newest.access };
+        let own_writes =
+            state.own_writes.get(&key).into_iter().flatten().filter(|&&earlier| earlier != later);
+        for &earlier in own_writes.filter(|_| later != INITIAL) {
+            state.constraints.entry(key).or_default().push(Constraint {
+                earlier,
+                prior: earlier,
+                ..constraint
+            });
+        }
+        if later != newest.version {
+            self.check_constraint(session, key, constraint, state);
+        }
+    }
+
+    fn record_access(&mut self, session: u32, access: u32, state: &mut SessionState) {
+        let (accesses, is_write) = (self.accesses, self.accesses.is_write[access as usize]);
+        let version = if is_write { access } else { accesses.source[access as usize] };
+        if is_write != self.tracks_writes || version == INITIAL {
+            return;
+        }
+        let key = accesses.key[access as usize];
+        let newest = state.newest[key as usize];
+        if newest.session != session || self.supersedes(key, newest.version, version) {
+            state.newest[key as usize] = NewestVersion { session, version, access };
+        }
+        if self.tracks_writes {
+            if self.orders.contradicts_sessions[key as usize] {
+                state.own_writes.entry(key).or_default().push(access);
+            }
+        } else {
+            let writer_session = accesses.session[version as usize];
+            let last = state.last_reads.entry((key, writer_session)).or_insert((version, access));
+            if last.0 < version {
+                *last = (version, access);
+            }
+        }
+    }
+
+    /// Returns whether `version` replaces `current` as the newest version seen.
+    fn supersedes(&self, key: u32, current: u32, version: u32) -> bool {
+        match self.orders.kinds[key as usize] {
+            OrderKind::Total => self.orders.rank[version as usize] >= self.orders.rank[current as usize],
+            _ => true,
+        }
+    }
+
+    fn check_constraint(&mut self, session: u32, key: u32, constraint: Constraint, state: &mut SessionState) {
+        let accesses = self.accesses;
+        if self.orders.kinds[key as usize] == OrderKind::Contradictory {
+            return;
+        }
+        if constraint.later == INITIAL {
+            return self.report(session, constraint, Vec::new(), Vec::new());
+        }
+        match self.orders.kinds[key as usize] {
+            OrderKind::Contradictory => {}
+            OrderKind::Total => {
+                if self.orders.rank[constraint.later as usize] < self.orders.rank[constraint.earlier as usize]
+                {
+                    self.report(session, constraint, Vec::new(), Vec::new());
+                }
+            }
+            OrderKind::Partial => state.constraints.entry(key).or_default().push(constraint),
+            OrderKind::SessionsOnly => {
+                let writer_session = accesses.session[constraint.later as usize];
+                if self.tracks_writes {
+                    if writer_session == accesses.session[constraint.earlier as usize]
+                        && constraint.later < constraint.earlier
+                    {
+                        self.report(session, constraint, Vec::new(), Vec::new());
+                    }
+                } else if let Some(&(last, prior)) = state.last_reads.get(&(key, writer_session))
+                    && constraint.later <= last
+                {
+                    let between = Constraint { earlier: last, prior, ..constraint };
+                    let cycle = if last == constraint.later { vec![constraint.prior] } else { Vec::new() };
+                    self.report(session, between, cycle, Vec::new());
+                }
+            }
+        }
+    }
+
+    /// Looks for a cycle of known write order and the session's constraints, for each partially ordered key.
+    fn check_partial_orders(
+        &mut self,
+        constraints: &mut FastMap<u32, Vec<Constraint>>,
+        budget: &Budget,
+    ) -> Result<(), StopReason> {
+        let mut by_key: Vec<(u32, Vec<Constraint>)> = constraints.drain().collect();
+        by_key.sort_by_key(|&(key, _)| key);
+        for (key, key_constraints) in by_key {
+            budget.poll()?;
+            let writes = self.orders.key_writes(key as usize);
+            let local_index = |write: u32| writes.binary_search(&write).unwrap_or(0) as u32;
+            let known_edges = self.orders.partial_edges[key as usize]
+                .iter()
+                .map(|&(a, b)| (local_index(a), local_index(b)));
+            let mut edges: Vec<(u32, u32)> = known_edges.collect();
+            edges.extend(
+                key_constraints
+                    .iter()
+                    .map(|required| (local_index(required.earlier), local_index(required.later))),
+            );
+            if let Some(cycle) = Digraph::new(writes.len(), &edges).find_short_cycle() {
+                let cycle: Vec<u32> = cycle.into_iter().map(|index| writes[index as usize]).collect();
+                let steps = (0..cycle.len()).map(|index| (cycle[index], cycle[(index + 1) % cycle.len()]));
+                let is_known = |step: &(u32, u32)| self.orders.partial_edges[key as usize].contains(step);
+                let constraint_of = |step: (u32, u32)| {
+                    key_constraints
+                        .iter()
+                        .filter(|_| !is_known(&step))
+                        .find(|constraint| (constraint.earlier, constraint.later) == step)
+                };
+                let step_constraints: Vec<Option<&Constraint>> = steps.map(constraint_of).collect();
+                if let Some(&last) =
+                    step_constraints.iter().copied().flatten().max_by_key(|constraint| constraint.access)
+                {
+                    let session = self.accesses.session[last.access as usize];
+                    let cycle_reasons = step_constraints
+                        .iter()
+                        .map(|constraint| constraint.map(|constraint| (constraint.prior, constraint.access)))
+                        .collect();
+                    self.report(session, last, cycle, cycle_reasons);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn report(
+        &mut self,
+        session: u32,
+        constraint: Constraint,
+        cycle: Vec<u32>,
+        cycle_reasons: Vec<Option<(u32, u32)>>,
+    ) {
+        if let Some(last) = self.violations.last_mut().filter(|last| last.session == session) {
+            last.count += 1;
+        } else {
+            let Constraint { access, prior, .. } = constraint;
+            self.violations.push(GuaranteeViolation {
+                session,
+                access,
+                prior,
+                cycle,
+                cycle_reasons,
+                count: 1,
+            });
+        }
+    }
+}
+
+/// Checks monotonic writes, or writes-follow-reads if `follow_reads`, by looking for a cycle among all
+/// writes.
+fn check_write_order(accesses: &Accesses, follow_reads: bool) -> Result<Vec<GuaranteeViolation>, StopReason> {
+    let mut edges = accesses.write_order.clone();
+    let mut last = vec![NONE; accesses.len()];
+    for index in 0..accesses.len() {
+        let predecessor = accesses.predecessor[index];
+        if predecessor != NONE {
+            let is_tracked = accesses.is_write[predecessor as usize] != follow_reads;
+            last[index] = if is_tracked { predecessor } else { last[predecessor as usize] };
+            if last[index] != NONE && (follow_reads || accesses.is_write[index]) {
+                edges.push((last[index], index as u32));
+            }
+        }
+        if follow_reads && !accesses.is_write[index] && accesses.source[index] < INITIAL {
+            edges.push((accesses.source[index], index as u32));
+        }
+    }
+    if accesses.write_order.is_empty() && !follow_reads {
+        return Ok(Vec::new());
+    }
+    let Some(cycle) = Digraph::new(accesses.len(), &edges).find_short_cycle() else {
+        return Ok(Vec::new());
+    };
+    let session_step = (0..cycle.len()).find(|&index| {
+        let next = cycle[(index + 1) % cycle.len()] as usize;
+        accesses.is_write[next] && last[next] == cycle[index]
+    });
+    let (prior, access) =
+        session_step.map_or((cycle[0], cycle[0]), |index| (cycle[index], cycle[(index + 1) % cycle.len()]));
+    let (session, cycle_reasons) = (accesses.session[access as usize], vec![None; cycle.len()]);
+    Ok(vec![GuaranteeViolation { session, access, prior, cycle, cycle_reasons, count: 1 }])
+}

@@ -1,0 +1,134 @@
+//! Checks whether given version orders are consistent with all snapshots and staleness bounds.
+//!
+//! Once the version orders are fixed, every constraint is either a precedence edge or a bound on when a write
+//! takes effect. One topological pass that schedules each write as early as possible decides them.
+
+use super::accesses::{Accesses, INITIAL};
+use super::consistent_prefix::Units;
+use super::versions::move_earlier;
+use crate::util::digraph::Digraph;
+use crate::util::hashing::FastMap;
+
+/// Conditions to check in addition to consistent prefix.
+#[derive(Clone, Copy, Default)]
+pub struct Requirements {
+    /// Whether the four session guarantees must hold.
+    pub session_guarantees: bool,
+    /// Each read must return one of this many most recent versions.
+    pub max_versions: Option<i64>,
+    /// Each read must return a version that was current at most this many nanoseconds earlier.
+    pub max_delay: Option<i64>,
+}
+
+impl Requirements {
+    pub fn uses_real_time(&self) -> bool {
+        self.max_versions.is_some() || self.max_delay.is_some()
+    }
+}
+
+/// Per key: its writing units, in order.
+pub type VersionOrders = Vec<Vec<u32>>;
+
+/// Returns whether the version orders are consistent with `edges`, the reads and the staleness bounds.
+pub fn is_valid_order(
+    accesses: &Accesses,
+    units: &Units,
+    (node_count, edges): (usize, &[(u32, u32)]),
+    version_orders: &[Vec<u32>],
+    requirements: &Requirements,
+) -> bool {
+    let mut all_edges = edges.to_vec();
+    let mut ranks: FastMap<(u32, u32), usize> = FastMap::default();
+    for (key, writers) in (0..).zip(version_orders) {
+        all_edges.extend(writers.windows(2).map(|pair| (2 * pair[0], 2 * pair[1])));
+        ranks.extend(writers.iter().zip(1..).map(|(&unit, rank)| ((key, unit), rank)));
+    }
+    let mut windows =
+        requirements.uses_real_time().then(|| CommitWindows::new(accesses, units, requirements));
+    for (unit, reads) in (0..).zip(&units.reads) {
+        for &(key, source) in reads {
+            let writer = if source == INITIAL { None } else { Some(units.by_access[source as usize]) };
+            let newer = &version_orders[key as usize][writer.map_or(0, |writer| ranks[&(key, writer)])..];
+            all_edges.extend(newer.first().map(|&next| (2 * unit + 1, 2 * next)));
+            if let Some(windows) = &mut windows {
+                windows.constrain_by_read(unit as usize, writer, newer, requirements);
+            }
+        }
+    }
+    let graph = Digraph::new(node_count, &all_edges);
+    graph
+        .topological_order()
+        .is_some_and(|order| windows.is_none_or(|windows| windows.is_schedulable(&graph, &order)))
+}
+
+/// Per unit: the interval in which its writes may take effect.
+struct CommitWindows {
+    invoked: Vec<i64>,
+    completed: Vec<i64>,
+    earliest: Vec<i64>,
+    latest: Vec<i64>,
+    ticks_per_nanosecond: i64,
+}
+
+impl CommitWindows {
+    fn new(accesses: &Accesses, units: &Units, requirements: &Requirements) -> CommitWindows {
+        let uses_clock = requirements.max_delay.is_some();
+        let (begin, end, ticks_per_nanosecond) = if uses_clock {
+            (&accesses.start_time, &accesses.end_time, accesses.ticks_per_nanosecond)
+        } else {
+            (&accesses.begin, &accesses.end, 1)
+        };
+        let (mut invoked, mut completed) = (vec![i64::MIN; units.count], vec![i64::MAX; units.count]);
+        for (access, &unit) in units.by_access.iter().enumerate() {
+            (invoked[unit as usize], completed[unit as usize]) = (begin[access], end[access]);
+        }
+        CommitWindows {
+            earliest: invoked.clone(),
+            latest: completed.clone(),
+            invoked,
+            completed,
+            ticks_per_nanosecond,
+        }
+    }
+
+    /// Narrows the windows of a read's source and of the newer writes to its key.
+    fn constrain_by_read(
+        &mut self,
+        unit: usize,
+        writer: Option<u32>,
+        newer: &[u32],
+        requirements: &Requirements,
+    ) {
+        if let Some(writer) = writer {
+            self.latest[writer as usize] = self.latest[writer as usize].min(self.completed[unit]);
+        }
+        let invoked = self.invoked[unit];
+        let version_bound = requirements
+            .max_versions
+            .and_then(|k| newer.get(usize::try_from(k - 1).ok()?))
+            .map(|&newer_unit| (newer_unit, invoked));
+        let time_bound = newer
+            .first()
+            .zip(requirements.max_delay)
+            .map(|(&newer_unit, time)| (newer_unit, move_earlier(self.ticks_per_nanosecond, invoked, time)));
+        for (other, since) in version_bound.into_iter().chain(time_bound) {
+            self.earliest[other as usize] = self.earliest[other as usize].max(since);
+        }
+    }
+
+    /// Returns whether every write can take effect within its window.
+    fn is_schedulable(&self, graph: &Digraph, order: &[u32]) -> bool {
+        let mut earliest_times = vec![i64::MIN; graph.len()];
+        order.iter().all(|&node| {
+            let unit = (node / 2) as usize;
+            let mut now = earliest_times[node as usize];
+            let is_commit = node % 2 == 0 && unit < self.earliest.len();
+            if is_commit {
+                now = now.max(self.earliest[unit]);
+            }
+            let next = graph.successors(node).iter();
+            next.for_each(|&next| earliest_times[next as usize] = earliest_times[next as usize].max(now));
+            !is_commit || now <= self.latest[unit]
+        })
+    }
+}

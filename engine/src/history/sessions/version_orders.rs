@@ -1,0 +1,182 @@
+//! Infers each key's version order from the known write order and, where consistent with it, session order.
+
+use super::accesses::{Accesses, NONE};
+use crate::util::digraph::Digraph;
+use crate::util::hashing::FastMap;
+
+/// The extent to which a key's version order is known.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum OrderKind {
+    /// Only each session's own writes are ordered.
+    SessionsOnly,
+    /// All observed versions are ordered, also relative to the unobserved ones; see `rank`.
+    Total,
+    Partial,
+    /// The known write order is inconsistent.
+    Contradictory,
+}
+
+/// The version orders of all keys.
+pub struct KnownOrders {
+    pub kinds: Vec<OrderKind>,
+    /// Per write to a key with a known write order: its position in one admissible order.
+    pub rank: Vec<u32>,
+    /// Per `Partial` key: the known (earlier, later) pairs.
+    pub partial_edges: Vec<Vec<(u32, u32)>>,
+    /// Per key: whether the known write order contradicts session order, which is then ignored.
+    pub contradicts_sessions: Vec<bool>,
+    /// The writes grouped by key; see `key_writes`.
+    pub offsets: Vec<u32>,
+    pub writes: Vec<u32>,
+}
+
+impl KnownOrders {
+    pub fn new(accesses: &Accesses) -> KnownOrders {
+        let key_count = accesses.key_count;
+        let mut write_order: Vec<Vec<(u32, u32)>> = vec![Vec::new(); key_count];
+        for &(earlier, later) in &accesses.write_order {
+            write_order[accesses.key[earlier as usize] as usize].push((earlier, later));
+        }
+        let (offsets, writes) = accesses.writes_by_key();
+        let mut orders = KnownOrders {
+            kinds: vec![OrderKind::SessionsOnly; key_count],
+            rank: if accesses.write_order.is_empty() { vec![] } else { vec![0; accesses.len()] },
+            partial_edges: vec![Vec::new(); key_count],
+            contradicts_sessions: vec![false; key_count],
+            offsets,
+            writes,
+        };
+        let mut branch_edges: FastMap<usize, Vec<(u32, u32)>> = FastMap::default();
+        for edge in find_branch_edges(accesses) {
+            branch_edges.entry(accesses.key[edge.1 as usize] as usize).or_default().push(edge);
+        }
+        for (key, key_order) in write_order.into_iter().enumerate() {
+            let branches = branch_edges.remove(&key).unwrap_or_default();
+            if !key_order.is_empty() || !branches.is_empty() || accesses.has_incompatible_lists[key] {
+                orders.infer_key_order(accesses, key, key_order, branches);
+            }
+        }
+        orders
+    }
+
+    /// Returns a cycle of writes for each of the first 100 contradictory keys. The cycle is empty if the
+    /// contradiction is not a cycle.
+    pub fn find_cycles(&self, accesses: &Accesses) -> Vec<Vec<u32>> {
+        let is_contradictory = |key: &usize| self.kinds[*key] == OrderKind::Contradictory;
+        let keys: Vec<usize> = (0..accesses.key_count).filter(is_contradictory).collect();
+        let cycle = |&key: &usize| {
+            let writes = self.key_writes(key);
+            let has_key = |edge: &&(u32, u32)| accesses.key[edge.0 as usize] as usize == key;
+            let local_index = |write: u32| writes.binary_search(&write).unwrap_or(0) as u32;
+            let key_edges =
+                accesses.write_order.iter().filter(has_key).map(|&(a, b)| (local_index(a), local_index(b)));
+            let local: Vec<(u32, u32)> = key_edges.collect();
+            let nodes = Digraph::new(writes.len(), &local).find_short_cycle().unwrap_or_default();
+            nodes.into_iter().map(|index| writes[index as usize]).collect()
+        };
+        keys.iter().take(100).map(cycle).collect()
+    }
+
+    pub fn key_writes(&self, key: usize) -> &[u32] {
+        &self.writes[self.offsets[key] as usize..self.offsets[key + 1] as usize]
+    }
+
+    /// Returns a write to the same key that is known to be later, if there is one.
+    pub fn find_later_write(&self, accesses: &Accesses, write: u32) -> Option<u32> {
+        let key = accesses.key[write as usize] as usize;
+        let writes = self.key_writes(key);
+        let session = accesses.session[write as usize];
+        match self.kinds[key] {
+            OrderKind::Contradictory => None,
+            OrderKind::Total => {
+                let last = writes.iter().copied().max_by_key(|&access| self.rank[access as usize]);
+                last.filter(|&last| last != write)
+            }
+            OrderKind::Partial => {
+                self.partial_edges[key].iter().find(|&&(earlier, _)| earlier == write).map(|edge| edge.1)
+            }
+            OrderKind::SessionsOnly => {
+                let next = writes.get(writes.binary_search(&write).ok()? + 1).copied();
+                next.filter(|&next| accesses.session[next as usize] == session)
+            }
+        }
+    }
+
+    fn infer_key_order(
+        &mut self,
+        accesses: &Accesses,
+        key: usize,
+        known_edges: Vec<(u32, u32)>,
+        branches: Vec<(u32, u32)>,
+    ) {
+        if accesses.has_incompatible_lists[key] {
+            self.kinds[key] = OrderKind::Contradictory;
+            return;
+        }
+        let mut edges = known_edges.clone();
+        edges.extend(self.session_edges(accesses, key));
+        edges.extend(branches);
+        let order = self.sort_writes(key, &edges).or_else(|| {
+            self.contradicts_sessions[key] = true;
+            edges.clone_from(&known_edges);
+            self.sort_writes(key, &edges)
+        });
+        let Some(order) = order else {
+            self.kinds[key] = OrderKind::Contradictory;
+            return;
+        };
+        if self.rank.is_empty() {
+            self.rank = vec![0; accesses.len()];
+        }
+        for (rank, &write) in order.iter().enumerate() {
+            self.rank[write as usize] = rank as u32;
+        }
+        let steps = edges.iter().filter(|&&(a, b)| self.rank[b as usize] == self.rank[a as usize] + 1);
+        let mut has_next_edge = vec![false; order.len()];
+        steps.for_each(|&(a, _)| has_next_edge[self.rank[a as usize] as usize] = true);
+        let is_total = has_next_edge.iter().rev().skip(1).all(|&step| step);
+        if accesses.is_ordered_by_lists[key] || is_total {
+            self.kinds[key] = OrderKind::Total;
+        } else {
+            self.kinds[key] = OrderKind::Partial;
+            self.partial_edges[key] = edges;
+        }
+    }
+
+    /// Returns the pairs of consecutive writes to a key by the same session.
+    fn session_edges(&self, accesses: &Accesses, key: usize) -> Vec<(u32, u32)> {
+        let pairs = self.key_writes(key).windows(2).map(|pair| (pair[0], pair[1]));
+        pairs.filter(|&(a, b)| accesses.session[a as usize] == accesses.session[b as usize]).collect()
+    }
+
+    /// Returns a topological order of the key's writes, if there is one.
+    fn sort_writes(&self, key: usize, edges: &[(u32, u32)]) -> Option<Vec<u32>> {
+        let writes = self.key_writes(key);
+        let local_index = |write: u32| writes.binary_search(&write).unwrap_or(0) as u32;
+        let local: Vec<(u32, u32)> = edges.iter().map(|&(a, b)| (local_index(a), local_index(b))).collect();
+        let order = Digraph::new(writes.len(), &local).topological_order()?;
+        Some(order.into_iter().map(|index| writes[index as usize]).collect())
+    }
+}
+
+/// Returns an edge to each indeterminate write from its process's previous write to the key. Such a write has
+/// session predecessors but no successors.
+fn find_branch_edges(accesses: &Accesses) -> Vec<(u32, u32)> {
+    let mut edges = Vec::new();
+    for access in (0..accesses.len()).filter(|&access| accesses.is_write[access]) {
+        let mut predecessor = accesses.predecessor[access];
+        if predecessor == NONE || accesses.session[predecessor as usize] == accesses.session[access] {
+            continue;
+        }
+        while predecessor != NONE {
+            if accesses.is_write[predecessor as usize]
+                && accesses.key[predecessor as usize] == accesses.key[access]
+            {
+                edges.push((predecessor, access as u32));
+                break;
+            }
+            predecessor = accesses.predecessor[predecessor as usize];
+        }
+    }
+    edges
+}

@@ -1,0 +1,123 @@
+//! Direct results as a substitute for missing footprints.
+
+use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
+use crate::model::rules::{Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
+
+/// The subject of a direct run.
+#[derive(Clone)]
+pub struct DirectRequest {
+    pub state: StateKey,
+    /// For a step property: the outcome of the step, and the state after it.
+    pub step: Option<(u32, StateKey)>,
+}
+
+impl Miss {
+    fn direct(tree: u32, state: &StateKey, step: Option<(u32, StateKey)>) -> Miss {
+        Miss { tree, direct: Some(DirectRequest { state: state.clone(), step }), ..Miss::default() }
+    }
+
+    /// Builds the query for a footprint that is missing in the state with these words.
+    pub fn tracked(snapshot: &Snapshot, gap: Gap, tree: u32, words: &[u64]) -> Miss {
+        Miss { gap, tree, values: snapshot.layout.decode(words), ..Miss::default() }
+    }
+}
+
+fn state_key(snapshot: &Snapshot, words: &[u64]) -> StateKey {
+    StateKey::new(snapshot.layout.fields.iter().map(|field| field.get(words)))
+}
+
+impl Expander {
+    fn direct_results(&self, snapshot: &Snapshot) -> &StateResults {
+        self.direct_results.get_or_init(|| snapshot.rules.direct.load(state_key(snapshot, &self.words)))
+    }
+
+    /// Takes a tree's result from its direct runs in the current state. Returns false if there are none.
+    fn use_direct_results(&mut self, snapshot: &Snapshot, tree: u32) -> bool {
+        match self.direct_results(snapshot).get(tree, None) {
+            [] => return false,
+            [only] if only.picks.is_empty() => {
+                let leaf = only.leaf;
+                self.record_leaf(snapshot, tree, leaf);
+            }
+            results => {
+                let branches = results.iter().map(|result| Branch {
+                    picks: result.picks.clone(),
+                    leaf: result.leaf,
+                    step_id: UNKNOWN_STEP,
+                });
+                self.branches[tree as usize] = branches.collect();
+                self.record_branches(tree);
+            }
+        }
+        true
+    }
+
+    /// Handles a gap in `tree` by its direct result, or else by a request for one if the tree is direct. Either
+    /// replaces the tree's `misses`, which start at position `first`. Returns false if neither applies.
+    #[cold]
+    pub(super) fn fill_gap_directly(
+        &mut self,
+        snapshot: &Snapshot,
+        tree: u32,
+        misses: &mut Vec<Miss>,
+        first: usize,
+    ) -> bool {
+        let direct = &snapshot.rules.direct;
+        let is_known = direct.is_used() && self.use_direct_results(snapshot, tree);
+        if !is_known && !direct.is_direct(tree) {
+            return false;
+        }
+        misses.truncate(first);
+        if !is_known {
+            misses.push(Miss::direct(tree, &self.direct_results(snapshot).state, None));
+        }
+        true
+    }
+
+    /// Returns whether a mapping, goal or bound may have a direct result, whose dependencies are unknown.
+    pub fn has_direct_results(&self) -> bool {
+        self.has_stale(Phase::Others)
+    }
+
+    /// Returns the direct result of a step property on the step just taken, or the query for it. `tracked`
+    /// builds the query for the missing footprint.
+    pub fn resolve_step_property(
+        &self,
+        snapshot: &Snapshot,
+        (property, outcome): (u32, u32),
+        tracked: impl FnOnce() -> Miss,
+    ) -> Result<Leaf, Miss> {
+        if !snapshot.rules.direct.is_used() {
+            return Err(tracked());
+        }
+        let results = self.direct_results(snapshot);
+        match results.get(property, Some(outcome)) {
+            [result, ..] => Ok(result.leaf),
+            [] if snapshot.rules.direct.is_direct(property) => {
+                let after = state_key(snapshot, &self.successor.words);
+                Err(Miss::direct(property, &results.state, Some((outcome, after))))
+            }
+            [] => Err(tracked()),
+        }
+    }
+
+    /// Evaluates a mapping on the successor, or returns the query for it.
+    pub fn map_successor(&self, snapshot: &Snapshot, tree: u32) -> Result<Leaf, Miss> {
+        let (words, direct) = (&self.successor.words, &snapshot.rules.direct);
+        let gap = match walk(snapshot, snapshot.rules.forest.trees[tree as usize].root, words) {
+            WalkEnd::Leaf(leaf) => return Ok(leaf),
+            WalkEnd::Gap(gap) => gap,
+            WalkEnd::Choice(_) => unreachable!("a mapping does not choose"),
+        };
+        if direct.is_used() {
+            let results = direct.load(state_key(snapshot, words));
+            if let Some(result) = results.get(tree, None).first() {
+                return Ok(result.leaf);
+            }
+            if direct.is_direct(tree) {
+                return Err(Miss::direct(tree, &results.state, None));
+            }
+        }
+        Err(Miss::tracked(snapshot, gap, tree, words))
+    }
+}

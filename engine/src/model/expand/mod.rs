@@ -1,0 +1,431 @@
+//! Incremental evaluation of one state: its properties, enabled steps and successors.
+//!
+//! Each worker thread moves one [`Expander`] from state to state. Adjacent states in the store are mostly
+//! siblings, so few slots differ. Only the trees that observe a changed slot are walked again; all other
+//! results carry over.
+
+mod direct;
+mod properties;
+mod recent_roots;
+mod step;
+mod step_cache;
+mod tree_set;
+mod triggers;
+
+pub use direct::DirectRequest;
+pub use properties::PropertyBits;
+pub use recent_roots::RecentRoots;
+pub use step::{Branch, MissingUpdate, Step, StepCounts, Successor, Target, edit_few_words};
+pub use tree_set::{TreeSet, members};
+pub use triggers::Triggers;
+
+use std::cell::OnceCell;
+
+use properties::PropertyCache;
+use step_cache::StepCache;
+use tree_set::{ReadSets, SparseSet, TreeBits};
+
+use crate::model::layout::{Layout, NO_SLOT};
+use crate::model::patches::{AffectedTrees, Patches};
+use crate::model::rules::{
+    Gap, Leaf, NodeId, Observation, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP, WalkEnd,
+};
+use crate::model::store::{MergedStates, Store};
+use crate::model::symmetry::SymmetryScratch;
+
+/// States are mostly visited in order, so one that is this far ahead is prefetched.
+const PREFETCH_STATES: u32 = 4;
+
+/// The read-only data that all worker threads share during a round.
+pub struct Snapshot<'a> {
+    pub rules: &'a RuleSet,
+    pub layout: &'a Layout,
+    pub patches: &'a Patches,
+    pub affected: &'a AffectedTrees,
+    pub triggers: &'a Triggers,
+    pub store: &'a Store,
+    /// With symmetry reduction: the orbit size of each stored state.
+    pub orbit_sizes: &'a [u32],
+    pub merged: &'a MergedStates,
+    pub property_bits: &'a PropertyBits,
+    /// Whether the words of each successor are needed, and not only its root.
+    pub needs_words: bool,
+    /// Goals that have been reached and are no longer evaluated.
+    pub reached_goals: &'a TreeSet,
+}
+
+impl Snapshot<'_> {
+    /// Returns the number of states that a stored state represents.
+    #[inline]
+    pub fn orbit_size(&self, index: u32) -> u64 {
+        self.orbit_sizes.get(index as usize).map_or(1, |&orbit| u64::from(orbit))
+    }
+}
+
+/// A cache miss: a state in which a tree has no footprint, so that Python must run its method.
+#[derive(Clone, Default)]
+pub struct Miss {
+    pub gap: Gap,
+    pub tree: u32,
+    pub picks: Vec<u32>,
+    pub values: Vec<u32>,
+    /// Set if the method is to be run directly. Then only `tree` is valid besides.
+    pub direct: Option<DirectRequest>,
+}
+
+/// The result of a tree in the current state.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum TreeResult {
+    Disabled,
+    Leaf(Leaf),
+    /// The tree makes choices; see `Expander::branches`.
+    Branches,
+}
+
+/// The trees that are evaluated together.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Steps,
+    Properties,
+    /// Goals, bounds, terminal conditions and mappings.
+    Others,
+}
+
+impl Phase {
+    fn of(kind: TreeKind) -> Option<Phase> {
+        match kind {
+            TreeKind::Step | TreeKind::StepSymmetry(_) => Some(Phase::Steps),
+            TreeKind::Always => Some(Phase::Properties),
+            TreeKind::StepProperty | TreeKind::Continuation => None, // evaluated on steps, not on states
+            _ => Some(Phase::Others),
+        }
+    }
+}
+
+/// One worker thread's evaluation of the current state. Aligned to prevent false sharing.
+#[derive(Default)]
+#[repr(align(128))]
+pub struct Expander {
+    words: Vec<u64>,
+    ids: Vec<u32>,
+    /// The result of each tree; that of a disabled step may be outdated.
+    result: Vec<TreeResult>,
+    /// The footprint of each step; unknown if it has branches or a direct result.
+    step_ids: Vec<StepId>,
+    /// The slots that each tree read on its last walk. Other slots cannot affect its result.
+    read_sets: ReadSets,
+    branches: Vec<Vec<Branch>>,
+    /// The trees whose result may have changed.
+    stale: TreeBits,
+    /// The trees of each `Phase`.
+    phases: [SparseSet; 3],
+    property_cache: PropertyCache,
+    pub enabled: TreeBits,
+    /// Violated properties, and methods that raised.
+    pub violated: TreeSet,
+    pub goals: TreeSet,
+    /// Bounds that are false.
+    pub exceeded_bounds: TreeSet,
+    /// Terminal conditions that are false.
+    pub failed_terminals: TreeSet,
+    /// Counters that count this state.
+    pub counters: TreeSet,
+    /// The direct results of the current state, loaded at the first use.
+    direct_results: OnceCell<StateResults>,
+    successor: Successor,
+    step_cache: StepCache,
+    symmetry_scratch: SymmetryScratch,
+    pub recent_roots: RecentRoots,
+}
+
+impl Expander {
+    /// Discards all cached results. Needed when the layout or the node ids change.
+    pub fn reset(&mut self) {
+        *self = Expander { recent_roots: std::mem::take(&mut self.recent_roots), ..Expander::default() };
+        self.recent_roots.clear();
+    }
+
+    /// Makes room for the trees added since the last call, and marks them stale.
+    pub fn add_new_trees(&mut self, snapshot: &Snapshot) {
+        let is_new = self.words.is_empty();
+        if is_new {
+            self.words = vec![0; snapshot.layout.words];
+            self.ids = vec![0; snapshot.store.node_count()];
+        }
+        let old_count = self.result.len();
+        let trees = &snapshot.rules.forest.trees;
+        self.result.resize(trees.len(), TreeResult::Disabled);
+        self.read_sets.resize(trees.len());
+        self.branches.resize_with(trees.len(), Vec::new);
+        self.property_cache.set_bits(snapshot.property_bits);
+        self.step_ids.resize(trees.len(), UNKNOWN_STEP);
+        self.stale.resize(trees.len());
+        self.enabled.resize(trees.len());
+        let sets = [&mut self.violated, &mut self.goals, &mut self.exceeded_bounds];
+        for set in sets.into_iter().chain([&mut self.failed_terminals, &mut self.counters]) {
+            set.resize(trees.len());
+        }
+        for (tree, kind) in (0..).zip(trees.iter().map(|tree| tree.kind)).skip(old_count) {
+            self.stale.set_member(tree, true);
+            Phase::of(kind).into_iter().for_each(|phase| self.phases[phase as usize].push(tree));
+        }
+    }
+
+    /// Returns the words of the current state.
+    pub fn words(&self) -> &[u64] {
+        &self.words
+    }
+
+    pub fn result(&self, tree: u32) -> TreeResult {
+        self.result[tree as usize]
+    }
+
+    /// Returns the category in which a counter tree counts the current state.
+    pub fn counter_category(&self, tree: u32) -> Option<u32> {
+        match self.result(tree) {
+            TreeResult::Leaf(Leaf::Outcome(category)) => category.checked_sub(1),
+            _ => None,
+        }
+    }
+
+    pub fn branches(&self, tree: u32) -> &[Branch] {
+        &self.branches[tree as usize]
+    }
+
+    /// Makes a stored state the current one.
+    #[inline]
+    pub fn move_to(&mut self, snapshot: &Snapshot, index: u32) {
+        if !self.violated.is_empty() {
+            self.recheck_violated(snapshot);
+        }
+        self.symmetry_scratch.reset_parent();
+        self.direct_results.take();
+        snapshot.store.prefetch_halves(index.saturating_add(PREFETCH_STATES));
+        let Expander { words, ids, stale, enabled, read_sets, .. } = self;
+        snapshot.store.visit_changes(snapshot.store.root(index), ids, &mut |position, word| {
+            let mut changed = std::mem::replace(&mut words[position], word) ^ word;
+            let owners = &snapshot.layout.owners[position];
+            while changed != 0 {
+                let slot = owners[changed.trailing_zeros() as usize];
+                debug_assert!(slot != NO_SLOT, "only bits of slots can change");
+                let field = snapshot.layout.fields[slot as usize];
+                changed &= !(field.mask << field.shift);
+                // A tree whose last walk did not read the slot is unaffected. A tree that is decided without
+                // a walk keeps its old read set. That is safe: the set still contains the tree's first slot,
+                // and a superset only causes extra walks.
+                for trigger in snapshot.triggers.get(slot, (word >> field.shift & field.mask) as u32) {
+                    let dependents = read_sets.dependents(field.dependency_bit, trigger.word);
+                    stale.words[trigger.word as usize] |= trigger.stale & dependents;
+                    enabled.words[trigger.word as usize] &= !trigger.disabled;
+                }
+            }
+        });
+    }
+
+    /// Marks violated trees stale, for searches that continue after a violation: `Triggers` assumes that all
+    /// properties held in the previous state.
+    #[cold]
+    fn recheck_violated(&mut self, snapshot: &Snapshot) {
+        let mut from = 0;
+        while let Some(tree) = self.violated.first_from(from) {
+            from = tree + 1;
+            self.stale.set_member(tree, true);
+            // Properties are walked next, which updates them. Steps may not be walked at all.
+            if Phase::of(snapshot.rules.forest.trees[tree as usize].kind) == Some(Phase::Steps) {
+                self.violated.remove(tree);
+            }
+        }
+    }
+
+    #[inline]
+    fn has_stale(&self, phase: Phase) -> bool {
+        self.stale.intersects(&self.phases[phase as usize])
+    }
+
+    /// Re-evaluates stale properties, goals, bounds and mappings. Missing footprints are added to `misses`.
+    #[inline]
+    pub fn refresh_properties(&mut self, snapshot: &Snapshot, misses: &mut Vec<Miss>) {
+        if self.has_stale(Phase::Others) {
+            self.refresh_all(snapshot, Phase::Others, misses);
+        }
+        // Stale properties stay unevaluated as long as the cache shows that all properties hold.
+        if self.has_stale(Phase::Properties)
+            && !(self.violated.is_empty() && self.property_cache.contains(&self.words))
+        {
+            self.refresh_all(snapshot, Phase::Properties, misses);
+            if !self.has_stale(Phase::Properties) && self.violated.is_empty() {
+                self.property_cache.insert(&self.words);
+            }
+        }
+    }
+
+    /// Re-evaluates stale steps. Missing footprints are added to `misses`.
+    pub fn refresh_steps(&mut self, snapshot: &Snapshot, misses: &mut Vec<Miss>) {
+        self.refresh_all(snapshot, Phase::Steps, misses);
+    }
+
+    /// A tree without a footprint stays stale, also if it has a direct result: that is valid in one state only.
+    fn refresh_all(&mut self, snapshot: &Snapshot, phase: Phase, misses: &mut Vec<Miss>) {
+        for position in 0..self.phases[phase as usize].words.len() {
+            let (word, trees) = self.phases[phase as usize].words[position];
+            let stale = self.stale.words[word as usize] & trees;
+            self.stale.words[word as usize] ^= stale;
+            for tree in members(word, stale) {
+                if phase == Phase::Others && snapshot.reached_goals.contains(tree) {
+                    // A reached goal is not evaluated again, so its last result must be cleared.
+                    self.violated.remove(tree);
+                    self.goals.remove(tree);
+                    self.read_sets.set(tree, 0);
+                } else if !self.refresh(snapshot, tree, misses) {
+                    self.stale.set_member(tree, true);
+                }
+            }
+        }
+    }
+
+    /// Walks one tree. Returns false if a footprint is missing, even if a direct result replaces it.
+    #[inline]
+    fn refresh(&mut self, snapshot: &Snapshot, tree: u32, misses: &mut Vec<Miss>) -> bool {
+        let (rules, fields, words) = (snapshot.rules, &snapshot.layout.fields, &self.words);
+        let mut read_mask = 0;
+        let (end, node) = rules.forest.walk_to_node(rules.forest.trees[tree as usize].root, |observation| {
+            let mut read = |slot: u32| {
+                read_mask |= 1 << fields[slot as usize].dependency_bit;
+                fields[slot as usize].get(words)
+            };
+            if let Observation::Slot(slot) = observation {
+                read(slot)
+            } else if let Observation::View(view) = observation {
+                let view = &rules.views[view as usize];
+                view.results[read(view.slot) as usize]
+            } else {
+                read_mask = u64::MAX;
+                snapshot.layout.observe(rules, words, observation)
+            }
+        });
+        let WalkEnd::Leaf(leaf) = end else { return self.refresh_without_leaf(snapshot, tree, end, misses) };
+        self.read_sets.set(tree, read_mask);
+        self.step_ids[tree as usize] = rules.independence.step_at(node);
+        self.record_leaf(snapshot, tree, leaf);
+        true
+    }
+
+    /// Continues after a walk that ended in a gap or a choice. Returns false if a footprint is missing.
+    #[inline(never)]
+    fn refresh_without_leaf(
+        &mut self,
+        snapshot: &Snapshot,
+        tree: u32,
+        end: WalkEnd,
+        misses: &mut Vec<Miss>,
+    ) -> bool {
+        self.read_sets.set(tree, u64::MAX);
+        self.step_ids[tree as usize] = UNKNOWN_STEP;
+        let miss_count = misses.len();
+        if matches!(end, WalkEnd::Gap(_)) && self.fill_gap_directly(snapshot, tree, misses, miss_count) {
+            return false;
+        }
+        let mut branches = std::mem::take(&mut self.branches[tree as usize]);
+        branches.clear();
+        self.collect_branches(snapshot, tree, (end, 0), &mut Vec::new(), &mut branches, misses);
+        self.branches[tree as usize] = branches;
+        if misses.len() > miss_count {
+            self.fill_gap_directly(snapshot, tree, misses, miss_count);
+            return false;
+        }
+        self.record_branches(tree);
+        true
+    }
+
+    /// Collects the branches and gaps at and below the end of a walk, to which `picks` lead.
+    fn collect_branches(
+        &self,
+        snapshot: &Snapshot,
+        tree: u32,
+        (end, node): (WalkEnd, NodeId),
+        picks: &mut Vec<u32>,
+        branches: &mut Vec<Branch>,
+        misses: &mut Vec<Miss>,
+    ) {
+        let Snapshot { rules, layout, .. } = *snapshot;
+        match end {
+            WalkEnd::Leaf(Leaf::Disabled) => {}
+            WalkEnd::Leaf(leaf) => branches.push(Branch {
+                picks: picks.clone(),
+                leaf,
+                step_id: rules.independence.step_at(node),
+            }),
+            WalkEnd::Gap(gap) => {
+                misses.push(Miss { picks: picks.clone(), ..Miss::tracked(snapshot, gap, tree, &self.words) })
+            }
+            WalkEnd::Choice(choice) => {
+                let crate::model::rules::Node::Choose { children } = rules.forest.node(choice) else {
+                    unreachable!("a walk stops with Choice at choices only")
+                };
+                for (pick, &child) in (0..).zip(rules.forest.choices(children)) {
+                    picks.push(pick);
+                    let observe = |observation| layout.observe(rules, &self.words, observation);
+                    let end = rules.forest.walk_to_node(child, observe);
+                    self.collect_branches(snapshot, tree, end, picks, branches, misses);
+                    picks.pop();
+                }
+            }
+        }
+    }
+
+    #[inline]
+    fn record_leaf(&mut self, snapshot: &Snapshot, tree: u32, leaf: Leaf) {
+        let kind = snapshot.rules.forest.trees[tree as usize].kind;
+        if kind == TreeKind::Step && !matches!(leaf, Leaf::Raised(_)) {
+            // `recheck_violated` has removed the step from `violated`.
+            self.result[tree as usize] = TreeResult::Leaf(leaf);
+            self.enabled.set_member(tree, matches!(leaf, Leaf::Outcome(_)));
+            return;
+        }
+        let must_hold =
+            matches!(kind, TreeKind::Always | TreeKind::StepSymmetry(_) | TreeKind::PropertySymmetry(_));
+        if must_hold && leaf == Leaf::Outcome(1) && self.violated.is_empty() {
+            return; // the usual case: a property holds, as it did before
+        }
+        self.result[tree as usize] =
+            if leaf == Leaf::Disabled { TreeResult::Disabled } else { TreeResult::Leaf(leaf) };
+        let raised = matches!(leaf, Leaf::Raised(_));
+        let (is_true, is_false) = (leaf == Leaf::Outcome(1), leaf == Leaf::Outcome(0));
+        match kind {
+            TreeKind::Step => self.enabled.set_member(tree, false),
+            TreeKind::Sometimes => self.goals.set_member(tree, is_true),
+            TreeKind::Bound => self.exceeded_bounds.set_member(tree, is_false),
+            TreeKind::Terminal => self.failed_terminals.set_member(tree, is_false),
+            TreeKind::Counter => self.counters.set_member(tree, matches!(leaf, Leaf::Outcome(1..))),
+            _ => {}
+        }
+        self.violated.set_member(tree, raised || must_hold && is_false);
+    }
+
+    /// Only steps have branches: Python rejects a choice in a property.
+    fn record_branches(&mut self, tree: u32) {
+        self.result[tree as usize] = TreeResult::Branches;
+        let branches = &self.branches[tree as usize];
+        let raised = branches.iter().any(|branch| matches!(branch.leaf, Leaf::Raised(_)));
+        self.enabled.set_member(tree, branches.iter().any(|branch| matches!(branch.leaf, Leaf::Outcome(_))));
+        self.violated.set_member(tree, raised);
+    }
+
+    /// Returns the picks of the first branch that raised; empty if the tree makes no choices.
+    pub fn picks_to_exception(&self, tree: u32) -> Vec<u32> {
+        let raising =
+            self.branches[tree as usize].iter().find(|branch| matches!(branch.leaf, Leaf::Raised(_)));
+        match self.result[tree as usize] {
+            TreeResult::Branches => raising.map(|branch| branch.picks.clone()).unwrap_or_default(),
+            TreeResult::Disabled | TreeResult::Leaf(_) => Vec::new(),
+        }
+    }
+}
+
+#[inline]
+pub fn walk(snapshot: &Snapshot, from: NodeId, words: &[u64]) -> WalkEnd {
+    snapshot
+        .rules
+        .forest
+        .walk(from, |observation| snapshot.layout.observe(snapshot.rules, words, observation))
+}

@@ -1,0 +1,288 @@
+//! Successor computation: applies an outcome to the current state.
+
+use super::step_cache::Half;
+use super::tree_set::members;
+use super::{Expander, Snapshot, TreeResult};
+use crate::model::layout::{LEAF_WORDS, half_of};
+use crate::model::rules::{Leaf, SleepSet, StepId};
+use crate::model::store::{NEW_NODE, pair};
+
+/// One path through the choices of a tree.
+pub struct Branch {
+    pub picks: Vec<u32>,
+    pub leaf: Leaf,
+    pub step_id: StepId,
+}
+
+/// An enabled step.
+#[derive(Clone, Copy, Default)]
+pub struct Step {
+    pub tree: u32,
+    /// Its position among the enabled branches of the tree.
+    pub branch: u32,
+    pub outcome: u32,
+    pub id: StepId,
+}
+
+/// For each tree, the number of states in which it is enabled, and of its transitions beyond one in each.
+#[derive(Default)]
+pub struct StepCounts {
+    pub enabled: Vec<u64>,
+    pub extra_branches: Vec<u64>,
+}
+
+impl StepCounts {
+    pub fn new(trees: usize) -> StepCounts {
+        StepCounts { enabled: vec![0; trees], extra_branches: vec![0; trees] }
+    }
+}
+
+/// The successor state, and scratch space for computing it.
+#[derive(Default)]
+pub struct Successor {
+    pub words: Vec<u64>,
+    /// The id of each tree node, or `NEW_NODE`. Valid only for `Target::New`.
+    pub ids: Vec<u32>,
+    /// Tree nodes whose id must be recomputed, in descending order and without duplicates.
+    dirty: Vec<u32>,
+}
+
+/// The result of a step. The successor's words are valid only for `New`, or if `Snapshot::needs_words` is
+/// set.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Target {
+    /// Nothing changed.
+    Same,
+    /// All nodes of the successor are interned. It has this root, and may or may not be stored.
+    Root(u64),
+    /// A node is not interned, so the state is new. Its words are in `successor().words`.
+    New,
+}
+
+/// A value that is missing from the table of a blind update. Python must compute the entry.
+pub struct MissingUpdate {
+    pub operator: u32,
+    pub before: u32,
+}
+
+impl Expander {
+    pub fn successor(&self) -> &Successor {
+        &self.successor
+    }
+
+    /// Calls `visit` with every enabled step, in canonical order.
+    pub fn for_each_step(&self, mut visit: impl FnMut(Step)) {
+        for (word, &trees) in (0..).zip(&self.enabled.words) {
+            members(word, trees).for_each(|tree| self.for_each_step_of(tree, &mut visit));
+        }
+    }
+
+    fn for_each_step_of(&self, tree: u32, visit: &mut impl FnMut(Step)) {
+        if let TreeResult::Leaf(Leaf::Outcome(outcome)) = self.result[tree as usize] {
+            return visit(Step { tree, branch: 0, outcome, id: self.step_ids[tree as usize] });
+        }
+        let mut branch = 0;
+        for &Branch { leaf, step_id, .. } in self.branches(tree) {
+            if let Leaf::Outcome(outcome) = leaf {
+                visit(Step { tree, branch, outcome, id: step_id });
+                branch += 1;
+            }
+        }
+    }
+
+    /// Counts the enabled steps with `weight`, and replaces `steps` by those that are not asleep.
+    #[inline]
+    pub fn select_steps(
+        &self,
+        sleep_set: &SleepSet,
+        weight: u64,
+        counts: &mut StepCounts,
+        steps: &mut Vec<Step>,
+    ) {
+        steps.clear();
+        let (ids, enabled) = (&self.step_ids[..], &mut counts.enabled[..self.step_ids.len()]);
+        for (word, &trees) in (0..).zip(&self.enabled.words) {
+            let mut asleep = 0;
+            for tree in members(word, trees) {
+                enabled[tree as usize] = enabled[tree as usize].wrapping_add(weight);
+                asleep |= u64::from(sleep_set.contains(tree, ids[tree as usize])) << (tree % 64);
+            }
+            for tree in members(word, trees ^ asleep) {
+                if let TreeResult::Leaf(Leaf::Outcome(outcome)) = self.result[tree as usize] {
+                    steps.push(Step { tree, branch: 0, outcome, id: ids[tree as usize] });
+                } else {
+                    let extra = &mut counts.extra_branches[tree as usize];
+                    *extra =
+                        extra.wrapping_add(weight.wrapping_mul(self.select_branches(tree, sleep_set, steps)));
+                }
+            }
+        }
+    }
+
+    /// Appends the branches of a tree that are not asleep. Returns the number of all branches but the first.
+    #[inline(never)]
+    fn select_branches(&self, tree: u32, sleep_set: &SleepSet, steps: &mut Vec<Step>) -> u64 {
+        let mut last_branch = 0;
+        self.for_each_step_of(tree, &mut |step| {
+            last_branch = step.branch;
+            steps.extend((!sleep_set.contains(tree, step.id)).then_some(step));
+        });
+        u64::from(last_branch)
+    }
+
+    /// Applies an outcome to the current state.
+    #[inline]
+    pub fn apply_outcome(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<Target, MissingUpdate> {
+        if snapshot.needs_words {
+            self.compute_words(snapshot, outcome)?;
+            if snapshot.rules.symmetry.is_none() {
+                return Ok(self.find_target(snapshot, [None; 2]));
+            }
+            // Only the canonical state is looked up; see `canonicalize`.
+            return Ok(if self.successor.words == self.words { Target::Same } else { Target::New });
+        }
+        let [before] = *self.words else { return self.apply_to_tree(snapshot, outcome) };
+        let [after] = edit_few_words(snapshot, outcome, [before])?;
+        Ok(if after == before { Target::Same } else { Target::Root(after) })
+    }
+
+    /// Returns the root of the current state, which must not be flat.
+    #[inline]
+    pub fn tree_root(&self) -> u64 {
+        pair(self.ids[2], self.ids[3])
+    }
+
+    fn apply_to_tree(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<Target, MissingUpdate> {
+        let (before, touched) = ([self.ids[2], self.ids[3]], snapshot.patches.halves(outcome));
+        let cached = [
+            if touched.left { self.step_cache.get(Half::Left, before[0], outcome) } else { Some(before[0]) },
+            if touched.right {
+                self.step_cache.get(Half::Right, before[1], outcome)
+            } else {
+                Some(before[1])
+            },
+        ];
+        if let [Some(left), Some(right)] = cached {
+            return Ok(self.target_of([left, right]));
+        }
+        self.compute_words(snapshot, outcome)?;
+        let target = self.find_target(snapshot, cached);
+        for (side, half) in [Half::Left, Half::Right].into_iter().enumerate() {
+            let after = self.successor.ids[2 + side];
+            if cached[side].is_none() && after != NEW_NODE {
+                self.step_cache.put(half, before[side], outcome, after);
+            }
+        }
+        Ok(target)
+    }
+
+    #[inline]
+    fn compute_words(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<(), MissingUpdate> {
+        self.successor.words.clone_from(&self.words);
+        edit_words(snapshot, outcome, &mut self.successor.words)
+    }
+
+    /// Returns the target whose root has these children.
+    #[inline]
+    fn target_of(&self, [left, right]: [u32; 2]) -> Target {
+        if left == NEW_NODE || right == NEW_NODE {
+            Target::New
+        } else if pair(left, right) == self.tree_root() {
+            Target::Same
+        } else {
+            Target::Root(pair(left, right))
+        }
+    }
+
+    /// With symmetry reduction, replaces the successor by its canonical state. Returns the target and the
+    /// orbit size.
+    #[inline]
+    pub fn canonicalize(&mut self, snapshot: &Snapshot, target: Target) -> (Target, u32) {
+        let Some(symmetry) = &snapshot.rules.symmetry else { return (target, 1) };
+        let orbit_size = symmetry.canonicalize(
+            snapshot.layout,
+            &self.words,
+            &mut self.successor.words,
+            &mut self.symmetry_scratch,
+        );
+        (self.find_target(snapshot, [None; 2]), orbit_size)
+    }
+
+    /// Reports the missing blind-update entries of all enabled steps.
+    pub fn find_missing_updates(&mut self, snapshot: &Snapshot, mut report: impl FnMut(MissingUpdate)) {
+        let mut words = std::mem::take(&mut self.successor.words);
+        self.for_each_step(|step| {
+            if !snapshot.patches.updates_of(step.outcome).is_empty() {
+                words.clone_from(&self.words);
+                edit_words(snapshot, step.outcome, &mut words).err().into_iter().for_each(&mut report);
+            }
+        });
+        self.successor.words = words;
+    }
+
+    /// Finds the root of the successor. Only the nodes above changed words are looked up, and none in a half
+    /// whose id is `known`.
+    fn find_target(&mut self, snapshot: &Snapshot, known: [Option<u32>; 2]) -> Target {
+        let Successor { words, ids, dirty } = &mut self.successor;
+        if snapshot.layout.is_flat() {
+            return if words[0] == self.words[0] { Target::Same } else { Target::Root(words[0]) };
+        }
+        ids.clone_from(&self.ids);
+        let leaves = words.chunks_exact(LEAF_WORDS).zip(self.words.chunks_exact(LEAF_WORDS));
+        let first_leaf = snapshot.layout.leaf_count();
+        // Every node is written, and the length grows only for dirty ones: a branch would be mispredicted.
+        dirty.resize(ids.len(), 0);
+        let mut len = 0;
+        for (leaf, (after, before)) in leaves.enumerate().rev() {
+            let node = first_leaf + leaf;
+            let is_changed = (after[0] ^ before[0]) | (after[1] ^ before[1]) != 0;
+            dirty[len] = node as u32;
+            len += usize::from(is_changed & known[half_of(node)].is_none());
+        }
+        // Parents are appended in descending order too, and are smaller than all leaves.
+        let mut position = 0;
+        while position < len {
+            let node = dirty[position] as usize;
+            position += 1;
+            ids[node] = snapshot.store.find_node(node, words, ids).unwrap_or(NEW_NODE);
+            let is_listed = dirty[len - 1] as usize == node / 2;
+            dirty[len] = node as u32 / 2;
+            len += usize::from((node > 3) & !is_listed);
+        }
+        let halves = [known[0].unwrap_or(ids[2]), known[1].unwrap_or(ids[3])];
+        ids[2..4].copy_from_slice(&halves);
+        self.target_of(halves)
+    }
+}
+
+/// Applies an outcome's writes and blind updates to the words of a state.
+#[inline]
+fn edit_words(snapshot: &Snapshot, outcome: u32, words: &mut [u64]) -> Result<(), MissingUpdate> {
+    for edit in snapshot.patches.edits_of(outcome) {
+        let word = &mut words[edit.word as usize];
+        *word = *word & edit.keep | edit.bits;
+    }
+    apply_updates(snapshot, outcome, words)
+}
+
+/// Like `edit_words`, for a flat state or one of two leaves.
+#[inline(always)]
+pub fn edit_few_words<const WORDS: usize>(
+    snapshot: &Snapshot,
+    outcome: u32,
+    words: [u64; WORDS],
+) -> Result<[u64; WORDS], MissingUpdate> {
+    let mut words = snapshot.patches.edit_dense(outcome, words);
+    apply_updates(snapshot, outcome, &mut words)?;
+    Ok(words)
+}
+
+#[inline(always)]
+fn apply_updates(snapshot: &Snapshot, outcome: u32, words: &mut [u64]) -> Result<(), MissingUpdate> {
+    for &(operator, field) in snapshot.patches.updates_of(outcome) {
+        let before = field.get(words);
+        let after = snapshot.rules.operators[operator as usize].apply(before);
+        field.set(words, after.ok_or(MissingUpdate { operator, before })?);
+    }
+    Ok(())
+}

@@ -1,0 +1,128 @@
+//! An index from a slot's new value to the trees that must be re-evaluated.
+//!
+//! Many trees are decided by the first slot that they read: a guard fails, or a property holds trivially.
+//! Those need no walk.
+
+use crate::model::rules::{Leaf, Observation, RuleSet, Slot, TreeKind};
+
+/// Slots with more values than this have the same triggers for all values.
+const MAX_TABULATED_VALUES: u32 = 64;
+/// The same for slots of which some tree first reads a view, such as the head of a queue.
+const MAX_VIEWED_VALUES: u32 = 1 << 12;
+/// With more observers, such a table would take too long to rebuild.
+const MAX_VIEWERS: usize = 16;
+
+/// The trees that a slot's new value affects, among those in one word of a set of trees.
+#[derive(Default, Clone, Copy)]
+pub struct Trigger {
+    pub word: u32,
+    /// Trees that must be walked again if they read the slot.
+    pub stale: u64,
+    /// Steps that are disabled by this value alone.
+    pub disabled: u64,
+}
+
+#[derive(Default)]
+struct SlotTriggers {
+    /// The triggers of value 0, then those of value 1, and so on.
+    triggers: Vec<Trigger>,
+    per_value: u32,
+    /// The number of tabulated values; 1 if the triggers apply to all values.
+    values: u32,
+    /// The most values that are tabulated; 0 if the triggers are outdated.
+    max_values: u32,
+}
+
+impl SlotTriggers {
+    fn update(&mut self, rules: &RuleSet, slot: u32) {
+        let Slot { size, ref observers, .. } = rules.slots[slot as usize];
+        if self.max_values == 0 {
+            let starts_with_view = |&tree: &u32| {
+                matches!(rules.forest.first_observation(tree), Some(Observation::View(_)))
+                    && rules.first_slot(tree) == Some(slot)
+            };
+            let is_viewed = observers.len() <= MAX_VIEWERS && observers.iter().any(starts_with_view);
+            self.max_values = if is_viewed { MAX_VIEWED_VALUES } else { MAX_TABULATED_VALUES };
+        }
+        // A slot with one value is not tabulated, so a single entry always stays valid for more values.
+        let values = if size <= self.max_values { size } else { 1 };
+        if values == self.values {
+            return;
+        }
+        if values == 1 || self.values == 1 {
+            (self.triggers, self.values) = (Vec::new(), 0);
+        }
+        for value in self.values..values {
+            self.triggers.extend(build_triggers(rules, slot, (values > 1).then_some(value)));
+        }
+        (self.values, self.per_value) = (values, self.triggers.len() as u32 / values);
+    }
+}
+
+/// The triggers of every slot, kept up to date with the rules.
+#[derive(Default)]
+pub struct Triggers {
+    slots: Vec<SlotTriggers>,
+    changes_seen: usize,
+}
+
+impl Triggers {
+    pub fn update(&mut self, rules: &RuleSet) {
+        self.slots.resize_with(rules.slots.len(), SlotTriggers::default);
+        for &slot in &rules.changed_slots[self.changes_seen..] {
+            self.slots[slot as usize] = SlotTriggers::default();
+        }
+        self.changes_seen = rules.changed_slots.len();
+        (0..).zip(&mut self.slots).for_each(|(slot, triggers)| triggers.update(rules, slot));
+    }
+
+    #[inline]
+    pub fn get(&self, slot: u32, value: u32) -> &[Trigger] {
+        let slot = &self.slots[slot as usize];
+        &slot.triggers[(value.min(slot.values - 1) * slot.per_value) as usize..][..slot.per_value as usize]
+    }
+}
+
+/// Returns one trigger for each word that has observers of the slot.
+fn build_triggers(rules: &RuleSet, slot: u32, value: Option<u32>) -> impl Iterator<Item = Trigger> {
+    rules.slots[slot as usize].observers.chunk_by(|tree, next| tree / 64 == next / 64).map(move |trees| {
+        let mut trigger = Trigger { word: trees[0] / 64, ..Trigger::default() };
+        for &tree in trees {
+            let is_first_slot = rules.first_slot(tree) == Some(slot);
+            let leaf = value.filter(|_| is_first_slot).and_then(|value| rules.first_leaf(tree, value));
+            match (rules.forest.trees[tree as usize].kind, leaf) {
+                (TreeKind::Step, Some(Leaf::Disabled)) => trigger.disabled |= 1 << (tree % 64),
+                // A violated property is already stale (see `recheck_violated`), so one that holds needs no
+                // update.
+                (
+                    TreeKind::Always | TreeKind::StepSymmetry(_) | TreeKind::PropertySymmetry(_),
+                    Some(Leaf::Outcome(1)),
+                ) => {}
+                _ => trigger.stale |= 1 << (tree % 64),
+            }
+        }
+        trigger
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A step that is disabled by its slot's first value must be triggered by any later value.
+    #[test]
+    fn a_slot_may_grow_by_any_number_of_values_at_once() {
+        for size in [2, MAX_TABULATED_VALUES, MAX_TABULATED_VALUES + 1, 1000] {
+            let mut rules = RuleSet::default();
+            let slot = rules.add_slot(false);
+            let tree = rules.forest.add_tree(TreeKind::Step);
+            let observation = i64::from(rules.intern_observation(Observation::Slot(slot)));
+            rules.learn(tree, &[(observation, 0)], Leaf::Disabled).expect("the tree is empty");
+            let mut triggers = Triggers::default();
+            triggers.update(&rules);
+            rules.grow_slot(slot, size);
+            triggers.update(&rules);
+            assert_eq!(triggers.get(slot, size - 1)[0].stale, 1, "size {size}");
+        }
+    }
+}

@@ -1,0 +1,351 @@
+//! The bit layout of a state: the position and width of each slot.
+//!
+//! A state is a few 64-bit words. A slot takes as many bits as its values need, and none if it has one value.
+//! Small states are *flat*: one word, stored directly. Larger ones are split into *leaves* of two words each,
+//! which the store shares between states. Unused bits are zero, which is every slot's default value, so new
+//! slots can take free bits without changing the stored states.
+
+mod grouped;
+
+pub use grouped::{Grouping, NO_LEAF};
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::rules::{Observation, RuleSet, Slot};
+
+/// Flat states leave one bit free, so that no state equals the empty marker of `RecentRoots`.
+const FLAT_BITS: u32 = 63;
+const WORD_BITS: u32 = 64;
+pub const LEAF_WORDS: usize = 2;
+const LEAF_BITS: u32 = WORD_BITS * LEAF_WORDS as u32;
+/// Marks a bit that belongs to no slot.
+pub const NO_SLOT: u32 = u32::MAX;
+
+/// The bits of one slot: `(words[word] >> shift) & mask`.
+#[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Field {
+    pub mask: u64,
+    pub word: u32,
+    pub shift: u8,
+    /// The slot's bit in 64-bit dependency masks. Initial slots, which many trees observe, are spread over 48
+    /// bits. Later slots, mostly observed by one tree each, share the other 16.
+    pub dependency_bit: u8,
+}
+
+fn dependency_bit(slot: usize, initial_slots: usize) -> u8 {
+    (if slot < initial_slots { slot % 48 } else { 48 + slot % 16 }) as u8
+}
+
+/// Returns 0 for a tree node in the left half of a state, and 1 for one in the right half.
+#[inline]
+pub fn half_of(node: usize) -> usize {
+    node >> (node.ilog2() - 1) & 1
+}
+
+impl Field {
+    #[inline]
+    pub fn get(self, words: &[u64]) -> u32 {
+        ((words[self.word as usize] >> self.shift) & self.mask) as u32
+    }
+
+    #[inline]
+    pub fn set(self, words: &mut [u64], value: u32) {
+        let word = &mut words[self.word as usize];
+        *word = *word & !(self.mask << self.shift) | u64::from(value) << self.shift;
+    }
+}
+
+/// An assignment of bits to slots.
+#[derive(Serialize, Deserialize)]
+pub struct Layout {
+    pub fields: Vec<Field>,
+    pub words: usize,
+    /// The slot that owns each bit of each word.
+    #[serde(skip)]
+    pub owners: Vec<[u32; 64]>,
+    /// For each group, the masks that are used to compute its size.
+    #[serde(skip)]
+    groups: Vec<GroupBits>,
+    /// Bits in use per word; slots are placed from the low end.
+    used_bits: Vec<u32>,
+    headroom: Headroom,
+    /// The number of slots before the search began.
+    initial_slots: usize,
+    /// The words that the initial slots occupy, rounded up to whole leaves; 0 if the layout is flat or was
+    /// built without later slots. If nonzero, later slots (mostly messages) go to the least used word. They vary
+    /// independently of the variables, so states share more leaves if the two are kept apart.
+    initial_words: usize,
+    /// Whether the leaves of the slots were chosen by a `Grouping`.
+    is_grouped: bool,
+}
+
+/// The result of adapting a layout to rules that have grown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Fit {
+    /// No field has changed.
+    Same,
+    /// Slots that had no bits now have some. Stored states are unchanged, but patches must be recompiled.
+    Moved,
+    /// A slot does not fit, so a new layout is needed.
+    Outgrown,
+}
+
+/// Spare capacity of a field for future values, which makes new layouts rare.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+enum Headroom {
+    Nothing,
+    OneValue,
+    OneBit,
+    /// One bit, and this many more for a slot with more than two values.
+    Wide(u32),
+}
+
+#[derive(Default)]
+struct GroupBits {
+    bits: Vec<(u32, u64)>,
+    wide: Vec<u32>,
+}
+
+/// Returns the width of a slot's field in bits.
+fn field_width(slot: &Slot, headroom: Headroom) -> u32 {
+    let bits_for = |size: u32| u32::BITS - (size - 1).leading_zeros();
+    match headroom {
+        _ if slot.size == 1 => 0,
+        _ if slot.boolean => 1,
+        Headroom::Nothing => bits_for(slot.size),
+        Headroom::OneValue => bits_for(slot.size.saturating_add(1)),
+        Headroom::OneBit => bits_for(slot.size.saturating_mul(2)),
+        Headroom::Wide(extra) => {
+            (bits_for(slot.size) + 1 + if slot.size > 2 { extra } else { 0 }).min(u32::BITS)
+        }
+    }
+}
+
+impl Layout {
+    /// Builds a layout with spare capacity. The first `initial_slots` slots existed before the search began.
+    pub fn new(rules: &RuleSet, initial_slots: usize) -> Layout {
+        for headroom in [Headroom::OneValue, Headroom::Nothing] {
+            if let Some(layout) = Layout::try_with_words(1, headroom, rules, initial_slots) {
+                return layout;
+            }
+        }
+        let bits = |slots: &[Slot]| slots.iter().map(|slot| field_width(slot, Headroom::OneBit)).sum::<u32>();
+        let (initial, later_slots) = rules.slots.split_at(initial_slots);
+        // Reserve 50% more bits than are needed now: spare zero bits cost almost nothing.
+        let later_bits = bits(later_slots) * 3 / 2 + WORD_BITS;
+        let mut leaves = (bits(initial).div_ceil(LEAF_BITS) + later_bits.div_ceil(LEAF_BITS)).max(2) as usize;
+        leaves = leaves.next_power_of_two();
+        loop {
+            // Fields do not straddle words, so wide ones may need more room than their bits.
+            if let Some(layout) =
+                Layout::try_with_words(leaves * LEAF_WORDS, Headroom::OneBit, rules, initial_slots)
+            {
+                return layout;
+            }
+            leaves += 1;
+        }
+    }
+
+    /// Builds the layout that replaces this one once a slot has outgrown it.
+    pub fn successor(&self, rules: &RuleSet) -> Layout {
+        let regrouped = self.is_grouped.then(|| self.regroup(rules, &self.grouping())).flatten();
+        regrouped.unwrap_or_else(|| Layout::new(rules, self.initial_slots))
+    }
+
+    fn empty(words: usize, headroom: Headroom, initial_slots: usize) -> Layout {
+        Layout {
+            fields: Vec::new(),
+            words,
+            owners: Vec::new(),
+            groups: Vec::new(),
+            used_bits: vec![0; words],
+            headroom,
+            initial_slots,
+            initial_words: 0,
+            is_grouped: false,
+        }
+    }
+
+    fn try_with_words(
+        words: usize,
+        headroom: Headroom,
+        rules: &RuleSet,
+        initial_slots: usize,
+    ) -> Option<Layout> {
+        let mut layout = Layout::empty(words, headroom, initial_slots);
+        for index in 0..rules.slots.len() {
+            if index == initial_slots && words > 1 {
+                layout.initial_words = layout
+                    .used_bits
+                    .iter()
+                    .filter(|&&used_bits| used_bits > 0)
+                    .count()
+                    .next_multiple_of(LEAF_WORDS);
+            }
+            layout.append_field(rules)?;
+        }
+        layout.rebuild_indexes(rules);
+        Some(layout)
+    }
+
+    fn append_field(&mut self, rules: &RuleSet) -> Option<()> {
+        let field = self.allocate_field(rules, self.fields.len(), self.initial_words)?;
+        self.fields
+            .push(Field { dependency_bit: dependency_bit(self.fields.len(), self.initial_slots), ..field });
+        Some(())
+    }
+
+    pub fn used_bits(&self) -> u32 {
+        self.used_bits.iter().sum()
+    }
+
+    pub fn is_grouped(&self) -> bool {
+        self.is_grouped
+    }
+
+    pub fn is_flat(&self) -> bool {
+        self.words == 1
+    }
+
+    /// Returns whether states encoded with `fields` and `words` decode to the same values in this layout.
+    pub fn is_compatible_with(&self, fields: &[Field], words: usize) -> bool {
+        words == self.words && fields.iter().zip(&self.fields).all(|(old, new)| old.mask == 0 || old == new)
+    }
+
+    pub fn leaf_count(&self) -> usize {
+        self.words.div_ceil(LEAF_WORDS)
+    }
+
+    /// Returns the tree node of the leaf that holds a word. Node 1 is the root, and n has the children 2n and
+    /// 2n+1.
+    #[inline]
+    pub fn leaf_node(&self, word: usize) -> usize {
+        self.leaf_count() + word / LEAF_WORDS
+    }
+
+    /// Returns whether a word lies below the left child of the root.
+    pub fn is_left(&self, word: usize) -> bool {
+        self.is_flat() || half_of(self.leaf_node(word)) == 0
+    }
+
+    /// Allocates a field in the first word with room, or in the least used word if `initial_words` is
+    /// nonzero.
+    fn allocate_field(&mut self, rules: &RuleSet, slot: usize, initial_words: usize) -> Option<Field> {
+        let width = field_width(&rules.slots[slot], self.headroom);
+        if width == 0 {
+            Some(Field::default())
+        } else if self.is_grouped {
+            self.allocate_near(rules, slot as u32, width)
+        } else if initial_words > 0 {
+            self.allocate_in_word(width, (0..self.words).min_by_key(|&word| self.used_bits[word])?)
+        } else {
+            (0..self.words).find_map(|word| self.allocate_in_word(width, word))
+        }
+    }
+
+    fn allocate_in_word(&mut self, width: u32, word: usize) -> Option<Field> {
+        if self.used_bits[word] + width > if self.is_flat() { FLAT_BITS } else { WORD_BITS } {
+            return None;
+        }
+        let shift = self.used_bits[word];
+        self.used_bits[word] += width;
+        Some(Field {
+            mask: u64::MAX >> (WORD_BITS - width),
+            word: word as u32,
+            shift: shift as u8,
+            dependency_bit: 0,
+        })
+    }
+
+    /// Adapts the layout to new slots and values, if they fit.
+    pub fn extend(&mut self, rules: &RuleSet) -> Fit {
+        let mut fit = Fit::Same;
+        for (index, slot) in rules.slots.iter().enumerate() {
+            match self.fields.get(index).copied() {
+                Some(field) if u64::from(slot.size - 1) <= field.mask => {}
+                // A slot that had one value had no bits: it can still be placed anywhere.
+                Some(field) if field.mask == 0 => match self.allocate_field(rules, index, 0) {
+                    Some(placed) => {
+                        self.fields[index] = Field { dependency_bit: field.dependency_bit, ..placed };
+                        fit = Fit::Moved;
+                    }
+                    None => return Fit::Outgrown,
+                },
+                Some(_) => return Fit::Outgrown,
+                None if self.append_field(rules).is_none() => {
+                    return Fit::Outgrown;
+                }
+                None => {}
+            }
+        }
+        self.rebuild_indexes(rules);
+        fit
+    }
+
+    /// Rebuilds `owners` and `groups` from the fields.
+    pub fn rebuild_indexes(&mut self, rules: &RuleSet) {
+        self.owners = vec![[NO_SLOT; 64]; self.words];
+        for (slot, field) in self.fields.iter().enumerate() {
+            for bit in 0..field.mask.count_ones() {
+                self.owners[field.word as usize][usize::from(field.shift) + bit as usize] = slot as u32;
+            }
+        }
+        self.groups = rules.groups.iter().map(|group| self.group_bits(&group.slots)).collect();
+    }
+
+    fn group_bits(&self, slots: &[u32]) -> GroupBits {
+        let mut masks = GroupBits::default();
+        for &slot in slots {
+            let field = self.fields[slot as usize];
+            match field.mask {
+                0 => {}
+                1 => match masks.bits.iter_mut().find(|(word, _)| *word == field.word) {
+                    Some((_, mask)) => *mask |= 1 << field.shift,
+                    None => masks.bits.push((field.word, 1 << field.shift)),
+                },
+                _ => masks.wide.push(slot),
+            }
+        }
+        masks
+    }
+
+    /// Evaluates an observation on the state in `words`.
+    pub fn observe(&self, rules: &RuleSet, words: &[u64], observation: Observation) -> u32 {
+        match observation {
+            Observation::Slot(slot) => self.fields[slot as usize].get(words),
+            Observation::View(view) => {
+                let view = &rules.views[view as usize];
+                view.results[self.fields[view.slot as usize].get(words) as usize]
+            }
+            Observation::Size(group) => self.group_size(group, words),
+            Observation::Next { group, after } => {
+                self.next_member(&rules.groups[group as usize].slots, after, words)
+            }
+        }
+    }
+
+    fn group_size(&self, group: u32, words: &[u64]) -> u32 {
+        let group = &self.groups[group as usize];
+        let narrow: u32 =
+            group.bits.iter().map(|&(word, mask)| (words[word as usize] & mask).count_ones()).sum();
+        let wide = group.wide.iter().filter(|&&slot| self.fields[slot as usize].get(words) != 0).count();
+        narrow + wide as u32
+    }
+
+    fn next_member(&self, slots: &[u32], after: u32, words: &[u64]) -> u32 {
+        let members = slots.iter().enumerate().skip(after as usize);
+        let mut occupied = members.filter(|&(_, &slot)| self.fields[slot as usize].get(words) != 0);
+        occupied.next().map_or(0, |(position, _)| position as u32 + 1)
+    }
+
+    pub fn encode(&self, values: &[u32], words: &mut [u64]) {
+        words.fill(0);
+        for (field, &value) in self.fields.iter().zip(values) {
+            field.set(words, value);
+        }
+    }
+
+    pub fn decode(&self, words: &[u64]) -> Vec<u32> {
+        self.fields.iter().map(|field| field.get(words)).collect()
+    }
+}

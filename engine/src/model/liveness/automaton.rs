@@ -1,0 +1,113 @@
+//! Transition-based generalized Büchi automata, and the letters that they read from a state graph.
+
+use std::ops::Range;
+
+use super::graph::{GOAL, Labels, StateGraph};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::{Components, FilteredGraph};
+
+/// A transition of an automaton. A letter is a set of propositions, with one bit for each.
+#[derive(Clone, Copy)]
+pub struct Transition {
+    /// The propositions that must be true.
+    pub required: u64,
+    /// The propositions that must be false.
+    pub forbidden: u64,
+    pub target: u32,
+    /// The eventualities that it postpones. An accepted run postpones none of them forever.
+    pub postponed: u32,
+}
+
+/// An automaton that accepts the runs that violate a formula. State 0 is the initial one.
+pub struct Automaton {
+    /// The outgoing transitions of each state.
+    pub transitions: Vec<Vec<Transition>>,
+}
+
+/// The moves of an automaton from one state, on one letter.
+pub struct Moves {
+    /// Each target, with the eventualities that all transitions to it postpone. A run that repeats a move
+    /// can alternate between these transitions.
+    pub targets: Vec<(u32, u32)>,
+    /// Whether the automaton accepts the infinite repetition of the letter.
+    pub accepts_repetition: bool,
+}
+
+impl Automaton {
+    pub fn moves(&self, state: u32, letter: u64) -> Moves {
+        let mut moves = Moves { targets: Vec::new(), accepts_repetition: false };
+        for transition in &self.transitions[state as usize] {
+            if transition.required & !letter != 0 || transition.forbidden & letter != 0 {
+                continue;
+            }
+            // What such a transition leaves to the next letter are invariants that this letter satisfies.
+            moves.accepts_repetition |= transition.postponed == 0;
+            match moves.targets.iter_mut().find(|(target, _)| *target == transition.target) {
+                Some((_, postponed)) => *postponed &= transition.postponed,
+                None => moves.targets.push((transition.target, transition.postponed)),
+            }
+        }
+        moves
+    }
+
+    /// Flags the states that lie on an accepting cycle.
+    pub fn find_recurring(&self, budget: &Budget) -> Result<Vec<bool>, StopReason> {
+        let mut is_recurring = vec![false; self.len()];
+        for states in Components::find(self, budget)?.groups(0) {
+            let transitions = states.iter().flat_map(|&state| &self.transitions[state as usize]);
+            let internal = transitions.filter(|transition| states.contains(&transition.target));
+            let postponed = internal.fold(u32::MAX, |postponed, transition| postponed & transition.postponed);
+            states.iter().for_each(|&state| is_recurring[state as usize] = postponed == 0);
+        }
+        Ok(is_recurring)
+    }
+
+    /// Returns whether a state accepts every continuation, by a loop without any condition.
+    pub fn is_universal(&self, state: u32) -> bool {
+        self.transitions[state as usize].iter().any(|transition| {
+            (transition.required, transition.forbidden, transition.postponed, transition.target)
+                == (0, 0, 0, state)
+        })
+    }
+}
+
+impl FilteredGraph for Automaton {
+    fn len(&self) -> usize {
+        self.transitions.len()
+    }
+
+    fn edges(&self, state: u32) -> Range<u32> {
+        0..self.transitions[state as usize].len() as u32
+    }
+
+    fn target(&self, state: u32, transition: u32) -> Option<u32> {
+        Some(self.transitions[state as usize][transition as usize].target)
+    }
+}
+
+/// The meaning of the propositions. The letter at a position of a run describes its state and the next step.
+pub struct Alphabet<'a> {
+    /// The proposition and the labels of each state predicate.
+    pub predicates: Vec<(u64, &'a Labels)>,
+    /// For each tree, the propositions that are true in a state in which it has a step. May be empty.
+    pub enabled: &'a [u64],
+    /// For each tree, the propositions that are true if the next step is one of its steps. May be empty.
+    pub taken: &'a [u64],
+}
+
+impl Alphabet<'_> {
+    /// Returns the letter of a state that no step follows.
+    pub fn letter_of_state(&self, graph: &StateGraph, state: u32) -> u64 {
+        let holding = self.predicates.iter().filter(|(_, labels)| labels.has(state, GOAL));
+        let letter = holding.fold(0, |letter, (proposition, _)| letter | proposition);
+        if self.enabled.is_empty() {
+            return letter;
+        }
+        graph.edges(state).fold(letter, |letter, step| letter | self.enabled[graph.tree(step) as usize])
+    }
+
+    /// Returns the propositions that a step of this tree adds to the letter of its source.
+    pub fn letter_of_step(&self, tree: u32) -> u64 {
+        self.taken.get(tree as usize).copied().unwrap_or(0)
+    }
+}

@@ -1,0 +1,301 @@
+//! Fair-cycle detection by recursive decomposition into strongly connected components (SCCs).
+//!
+//! The states that a run visits infinitely often lie in one SCC. Under weak fairness, an SCC has a fair run
+//! exactly if the run that takes all of its steps is fair. If a strongly fair action is enabled in the SCC
+//! but never taken within it, fair runs must eventually avoid the states that enable it, and the remaining
+//! states are decomposed again. See Emerson and Lei, "Modalities for Model Checking", 1987 (Streett's
+//! condition, without its normal form).
+
+use std::ops::Range;
+
+use super::graph::{Labels, StateGraph};
+use super::lasso::{self, Lasso};
+use super::pending::{Formula, NONE, PendingStates};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::{Components, FilteredGraph};
+
+/// The fairness assumption of an action.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Fairness {
+    /// The action need never be taken.
+    None,
+    /// The action is taken if it stays enabled.
+    Weak,
+    /// The action is taken if it is enabled infinitely often.
+    Strong,
+}
+
+impl Fairness {
+    /// Decodes the number that Python passes.
+    pub fn from_number(number: u32) -> Fairness {
+        match number {
+            0 => Fairness::None,
+            1 => Fairness::Weak,
+            _ => Fairness::Strong,
+        }
+    }
+}
+
+/// A subgraph in which a run may stay forever. Its nodes are indices into `states`.
+pub struct Region<'a> {
+    pub graph: &'a StateGraph,
+    pub fairness: &'a [Fairness],
+    pub states: &'a [u32],
+    /// For each state of the graph, its node in the region, or `NONE`.
+    pub node_of: &'a [u32],
+}
+
+impl FilteredGraph for Region<'_> {
+    fn len(&self) -> usize {
+        self.states.len()
+    }
+
+    fn edges(&self, node: u32) -> Range<u32> {
+        self.graph.edges(self.states[node as usize])
+    }
+
+    fn target(&self, _: u32, step: u32) -> Option<u32> {
+        let node = self.node_of[self.graph.target(step) as usize];
+        (node != NONE).then_some(node)
+    }
+}
+
+impl Region<'_> {
+    pub fn fairness(&self, tree: u32) -> Fairness {
+        self.fairness[tree as usize]
+    }
+
+    /// Iterates over the fair actions that are enabled at a node, as a tree and its range of steps.
+    pub fn fair_actions(&self, node: u32) -> impl Iterator<Item = (u32, Range<u32>)> {
+        let Range { start: mut from, end } = self.edges(node);
+        std::iter::from_fn(move || {
+            while from < end {
+                let (tree, start) = (self.graph.tree(from), from);
+                while from < end && self.graph.tree(from) == tree {
+                    from += 1;
+                }
+                if self.fairness(tree) != Fairness::None {
+                    return Some((tree, start..from));
+                }
+            }
+            None
+        })
+    }
+}
+
+/// A strongly connected component of a region.
+pub struct Scc<'a> {
+    region: &'a Region<'a>,
+    nodes: &'a [u32],
+    component_of: &'a [u32],
+}
+
+impl Scc<'_> {
+    /// Iterates over the steps that stay in the component.
+    pub fn internal_steps(&self) -> impl Iterator<Item = u32> {
+        let steps = self.nodes.iter().flat_map(|&node| self.region.edges(node));
+        steps.filter(|&step| self.has_internal_step(step..step + 1))
+    }
+
+    /// Returns whether any of the steps stays in the component.
+    fn has_internal_step(&self, mut steps: Range<u32>) -> bool {
+        let component = self.component_of[self.nodes[0] as usize];
+        steps.any(|step| {
+            self.region.target(0, step).is_some_and(|to| {
+                to == self.nodes[0] || component != 0 && self.component_of[to as usize] == component
+            })
+        })
+    }
+
+    /// Returns whether some fair action is enabled throughout the component but never taken within it.
+    fn starves_fair_action(&self, budget: &Budget) -> Result<bool, StopReason> {
+        if self.nodes.len() == 1 {
+            budget.tick(1)?;
+            return Ok(self
+                .region
+                .fair_actions(self.nodes[0])
+                .any(|(_, steps)| !self.has_internal_step(steps)));
+        }
+        let mut starved: Vec<u32> = self.region.fair_actions(self.nodes[0]).map(|(tree, _)| tree).collect();
+        for &node in self.nodes {
+            budget.tick(1)?;
+            if starved.is_empty() {
+                return Ok(false);
+            }
+            let mut remaining = Vec::with_capacity(starved.len());
+            for (tree, steps) in self.region.fair_actions(node) {
+                if starved.contains(&tree) && !self.has_internal_step(steps) {
+                    remaining.push(tree);
+                }
+            }
+            starved = remaining;
+        }
+        Ok(!starved.is_empty())
+    }
+
+    /// Flags the nodes that enable a strongly fair action that is never taken within the component.
+    fn nodes_to_avoid(&self, budget: &Budget) -> Result<Vec<bool>, StopReason> {
+        let is_strong = |&(tree, _): &(u32, Range<u32>)| self.region.fairness(tree) == Fairness::Strong;
+        let mut is_taken = vec![false; self.region.fairness.len()];
+        for &node in self.nodes {
+            budget.tick(1)?;
+            for (tree, steps) in self.region.fair_actions(node).filter(is_strong) {
+                is_taken[tree as usize] |= self.has_internal_step(steps);
+            }
+        }
+        let must_avoid = |&node: &u32| {
+            self.region.fair_actions(node).filter(is_strong).any(|(tree, _)| !is_taken[tree as usize])
+        };
+        Ok(self.nodes.iter().map(must_avoid).collect())
+    }
+}
+
+/// The condition under which a cycle violates a property: a set of eventualities, one bit each, none of which
+/// all of its steps may postpone.
+pub trait Acceptance {
+    /// Returns false if no accepted cycle can visit the state.
+    fn may_repeat(&self, state: u32) -> bool;
+
+    /// Returns whether a run that takes all steps of the component forever meets the condition.
+    fn accepts(&self, scc: &Scc) -> bool;
+
+    /// Returns the eventualities that a cycle from this state has yet to meet.
+    fn pending_at(&self, state: u32) -> u32;
+
+    /// Returns the eventualities that a step does not meet.
+    fn postponed_by(&self, step: u32) -> u32;
+}
+
+/// The condition of the fixed forms: the cycle visits a violating state.
+struct VisitsViolation<'a> {
+    graph: &'a StateGraph,
+    property: Formula,
+    labels: &'a Labels,
+}
+
+impl Acceptance for VisitsViolation<'_> {
+    fn may_repeat(&self, _: u32) -> bool {
+        true
+    }
+
+    fn accepts(&self, scc: &Scc) -> bool {
+        scc.nodes.iter().any(|&node| self.pending_at(scc.region.states[node as usize]) == 0)
+    }
+
+    fn pending_at(&self, state: u32) -> u32 {
+        u32::from(!self.property.is_violated_by(self.labels, state))
+    }
+
+    fn postponed_by(&self, step: u32) -> u32 {
+        self.pending_at(self.graph.target(step))
+    }
+}
+
+/// After this many counterexamples, the search for a shorter one stops.
+const MAX_LASSOS: usize = 256;
+
+/// Returns a short fair run that violates the property, or `None` if there is none.
+pub fn find_fair_violation(
+    graph: &StateGraph,
+    fairness: &[Fairness],
+    levels: &[u32],
+    property: Formula,
+    labels: &Labels,
+    budget: &Budget,
+) -> Result<Option<Lasso>, StopReason> {
+    let pending = PendingStates::find(graph, levels, property, labels, budget)?;
+    let acceptance = &VisitsViolation { graph, property, labels };
+    FairCycles { graph, fairness, pending: &pending, acceptance }.find_lasso(None, budget)
+}
+
+/// The search for cycles among the pending states that are fair and accepted.
+pub struct FairCycles<'a, A> {
+    pub graph: &'a StateGraph,
+    pub fairness: &'a [Fairness],
+    pub pending: &'a PendingStates,
+    pub acceptance: &'a A,
+}
+
+impl<A: Acceptance> FairCycles<'_, A> {
+    /// Returns a short lasso, or `best` if none is shorter.
+    pub fn find_lasso(&self, mut best: Option<Lasso>, budget: &Budget) -> Result<Option<Lasso>, StopReason> {
+        let mut lasso_count = 0;
+        self.visit_components(best.as_ref().map_or(usize::MAX, |best| best.length), budget, |scc| {
+            let candidate = lasso::build_lasso(
+                scc.region,
+                scc.component_of,
+                scc.nodes,
+                self.pending,
+                self.acceptance,
+                budget,
+            )?;
+            let shortest = best.take().filter(|best| best.length <= candidate.length).unwrap_or(candidate);
+            let length = best.insert(shortest).length;
+            lasso_count += 1;
+            Ok(if lasso_count > MAX_LASSOS { 0 } else { length })
+        })?;
+        Ok(best)
+    }
+
+    /// Returns whether there is such a cycle.
+    pub fn exist(&self, budget: &Budget) -> Result<bool, StopReason> {
+        let mut is_found = false;
+        self.visit_components(usize::MAX, budget, |_| {
+            is_found = true;
+            Ok(0)
+        })?;
+        Ok(is_found)
+    }
+
+    /// Visits the components in which the run that takes all steps is fair and accepted, if they are fewer than
+    /// `max_distance` steps from an initial state. `visit` returns the new value of that limit.
+    fn visit_components(
+        &self,
+        mut max_distance: usize,
+        budget: &Budget,
+        mut visit: impl FnMut(&Scc) -> Result<usize, StopReason>,
+    ) -> Result<(), StopReason> {
+        let FairCycles { graph, fairness, pending, acceptance } = *self;
+        let has_strong = fairness.contains(&Fairness::Strong);
+        let mut node_of = vec![NONE; graph.len()];
+        let may_repeat = |&state: &u32| acceptance.may_repeat(state);
+        let mut regions: Vec<Vec<u32>> = vec![pending.states.iter().copied().filter(may_repeat).collect()];
+        while let Some(states) = regions.pop().filter(|_| max_distance > 0) {
+            states.iter().enumerate().for_each(|(node, &state)| node_of[state as usize] = node as u32);
+            let region = Region { graph, fairness, states: &states, node_of: &node_of };
+            let components = Components::find(&region, budget)?;
+            for nodes in nearest_first(&components) {
+                let nearest = nodes.iter().map(|&node| pending.ranks[states[node as usize] as usize]).min();
+                if max_distance <= pending.distance(nearest.unwrap_or(0)) {
+                    break;
+                }
+                let scc = Scc { region: &region, nodes, component_of: &components.component_of };
+                if !acceptance.accepts(&scc) || scc.starves_fair_action(budget)? {
+                    continue;
+                }
+                let avoided = if has_strong { scc.nodes_to_avoid(budget)? } else { Vec::new() };
+                if !avoided.contains(&true) {
+                    max_distance = visit(&scc)?;
+                    continue;
+                }
+                let remaining = nodes.iter().zip(avoided).filter(|(_, avoided)| !avoided);
+                regions.push(remaining.map(|(&node, _)| states[node as usize]).collect());
+            }
+            states.iter().for_each(|&state| node_of[state as usize] = NONE);
+        }
+        Ok(())
+    }
+}
+
+/// Iterates over the components of a region, ordered by their lowest node.
+fn nearest_first(components: &Components) -> impl Iterator<Item = &[u32]> {
+    let mut starts = vec![NONE; components.order.len()];
+    let mut start = 0;
+    for scc in components.groups(0) {
+        let lowest = scc.iter().fold(NONE, |lowest, &node| lowest.min(node));
+        starts[lowest as usize] = start;
+        start += scc.len() as u32;
+    }
+    let starts = starts.into_iter().filter(|&start| start != NONE);
+    starts.filter_map(|start| components.groups(start as usize).next())
+}

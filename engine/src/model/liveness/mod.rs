@@ -1,0 +1,75 @@
+//! Liveness checking: fair-cycle detection (SCCs) and goal reachability (AG EF).
+//!
+//! * `graph`: the state graph and its labels;
+//! * `stuck`: states from which a goal is unreachable;
+//! * `pending`: the states in which a goal is required but not reached yet;
+//! * `fairness`: fair cycles among those states; `lasso`: a short counterexample;
+//! * `automaton`, `product`: any other temporal formula;
+//! * `vacuity`: whether a bounded search exercised a property.
+
+mod automaton;
+mod fairness;
+mod graph;
+mod lasso;
+#[cfg(test)]
+mod oracle_tests;
+mod pending;
+mod product;
+mod stuck;
+mod vacuity;
+
+pub use automaton::{Alphabet, Automaton, Transition};
+pub use fairness::Fairness;
+pub use graph::{Labels, StateGraph};
+pub use lasso::Lasso;
+pub use pending::Formula;
+pub use product::{AcceptedRun, Factors, Product};
+pub use stuck::StuckStates;
+pub use vacuity::collect_evidence;
+
+use crate::util::budget::{Budget, StopReason};
+
+/// The kind of a liveness property.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Property {
+    /// The goal is reachable from every state (AG EF).
+    Recoverable,
+    /// Every fair run satisfies a temporal formula.
+    Temporal(Formula),
+}
+
+impl Property {
+    pub fn from_name(name: &str) -> Option<Property> {
+        if name == "recoverable" {
+            Some(Property::Recoverable)
+        } else {
+            Formula::from_name(name).map(Property::Temporal)
+        }
+    }
+}
+
+/// The evidence that a property is violated.
+pub enum Counterexample {
+    Stuck(StuckStates),
+    Lasso(Lasso),
+    Run(AcceptedRun),
+}
+
+/// Checks one property, given its labels. Returns `None` if it holds. `levels[d]` is the number of states at
+/// depth `d` or less.
+pub fn check_property(
+    graph: &StateGraph,
+    fairness: &[Fairness],
+    levels: &[u32],
+    property: Property,
+    labels: &Labels,
+    budget: &Budget,
+) -> Result<Option<Counterexample>, StopReason> {
+    Ok(match property {
+        Property::Recoverable => stuck::find_stuck_states(graph, labels, budget)?.map(Counterexample::Stuck),
+        Property::Temporal(formula) => {
+            fairness::find_fair_violation(graph, fairness, levels, formula, labels, budget)?
+                .map(Counterexample::Lasso)
+        }
+    })
+}

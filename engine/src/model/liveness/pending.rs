@@ -1,0 +1,139 @@
+//! Breadth-first search of the pending states: those that a violating run can visit after the property is
+//! triggered.
+
+use super::graph::{GOAL, Labels, StateGraph, TRIGGER};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::FilteredGraph;
+
+/// The shape of a temporal property.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Formula {
+    /// The goal holds at some point.
+    Eventually,
+    /// Whenever the trigger holds, the goal holds then or later.
+    LeadsTo,
+    /// The goal holds infinitely often.
+    AlwaysEventually,
+    /// From some point on, the goal holds forever.
+    EventuallyAlways,
+}
+
+impl Formula {
+    pub fn from_name(name: &str) -> Option<Formula> {
+        match name {
+            "eventually" => Some(Formula::Eventually),
+            "leads_to" => Some(Formula::LeadsTo),
+            "always_eventually" => Some(Formula::AlwaysEventually),
+            "eventually_always" => Some(Formula::EventuallyAlways),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a violating run can visit this state after the trigger.
+    fn allows(self, labels: &Labels, state: u32) -> bool {
+        self == Formula::EventuallyAlways || !labels.has(state, GOAL)
+    }
+
+    /// Returns whether the property is triggered in this state.
+    fn is_triggered(self, labels: &Labels, state: u32, is_initial: bool) -> bool {
+        match self {
+            Formula::Eventually => is_initial,
+            Formula::LeadsTo => labels.has(state, TRIGGER),
+            Formula::AlwaysEventually | Formula::EventuallyAlways => true,
+        }
+    }
+
+    /// Returns whether a run that stays among the pending states violates the property by visiting this one
+    /// infinitely often.
+    pub fn is_violated_by(self, labels: &Labels, state: u32) -> bool {
+        self != Formula::EventuallyAlways || !labels.has(state, GOAL)
+    }
+}
+
+/// The pending states, ranked by their distance from an initial state.
+pub struct PendingStates {
+    /// The state of each rank.
+    pub states: Vec<u32>,
+    /// The rank of each state, or `NONE`.
+    pub ranks: Vec<u32>,
+    /// The rank of each rank's predecessor; its own rank if the property was triggered there.
+    predecessors: Vec<u32>,
+    /// For each distance from an initial state, the number of ranks within it.
+    level_ends: Vec<u32>,
+}
+
+pub const NONE: u32 = u32::MAX;
+
+impl PendingStates {
+    /// Searches forwards from the states that trigger the property. `levels[d]` is the number of states at
+    /// depth `d` or less. Unexpanded states are omitted, because it is unknown whether a run can stay in
+    /// them.
+    pub fn find(
+        graph: &StateGraph,
+        levels: &[u32],
+        formula: Formula,
+        labels: &Labels,
+        budget: &Budget,
+    ) -> Result<PendingStates, StopReason> {
+        let mut pending = PendingStates {
+            states: Vec::new(),
+            ranks: vec![NONE; graph.len()],
+            predecessors: Vec::new(),
+            level_ends: Vec::new(),
+        };
+        let (mut frontier_start, mut level) = (0, 0..0);
+        while frontier_start < pending.states.len() || pending.level_ends.len() < levels.len() {
+            level = level.end..levels.get(pending.level_ends.len()).copied().unwrap_or(level.end);
+            for state in level.clone() {
+                let is_triggered = formula.is_triggered(labels, state, pending.level_ends.is_empty());
+                if is_triggered && formula.allows(labels, state) && !graph.is_unexpanded(state) {
+                    pending.add(state, pending.states.len() as u32);
+                }
+            }
+            let end = pending.states.len();
+            pending.level_ends.push(end as u32);
+            for rank in frontier_start..end {
+                budget.tick(1)?;
+                for step in graph.edges(pending.states[rank]) {
+                    let next = graph.target(step);
+                    if formula.allows(labels, next) && !graph.is_unexpanded(next) {
+                        pending.add(next, rank as u32);
+                    }
+                }
+            }
+            frontier_start = end;
+        }
+        Ok(pending)
+    }
+
+    /// Takes the result of a breadth-first search that has numbered the states by rank.
+    pub fn in_order(predecessors: Vec<u32>, level_ends: Vec<u32>) -> PendingStates {
+        let states: Vec<u32> = (0..predecessors.len() as u32).collect();
+        PendingStates { ranks: states.clone(), states, predecessors, level_ends }
+    }
+
+    fn add(&mut self, state: u32, predecessor: u32) {
+        let rank = &mut self.ranks[state as usize];
+        if *rank == NONE {
+            *rank = self.states.len() as u32;
+            self.states.push(state);
+            self.predecessors.push(predecessor);
+        }
+    }
+
+    /// Returns the number of steps from an initial state to the state of this rank.
+    pub fn distance(&self, rank: u32) -> usize {
+        self.level_ends.partition_point(|&count| count <= rank)
+    }
+
+    /// Returns the states from the trigger to the state of this rank.
+    pub fn path(&self, mut rank: u32) -> Vec<u32> {
+        let mut path = vec![self.states[rank as usize]];
+        while self.predecessors[rank as usize] != rank {
+            rank = self.predecessors[rank as usize];
+            path.push(self.states[rank as usize]);
+        }
+        path.reverse();
+        path
+    }
+}

@@ -1,0 +1,275 @@
+//! Checking of a temporal formula: a fair accepting lasso in the product of the state graph and an automaton.
+//!
+//! A run takes no stuttering step, unless it stutters forever in a state in which no fair action is enabled.
+//! So the product has no stuttering steps, and such an end of a run is recognized when its node is expanded.
+
+use std::mem::take;
+
+use super::automaton::{Alphabet, Automaton, Moves};
+use super::fairness::{Acceptance, FairCycles, Fairness, Scc};
+use super::graph::StateGraph;
+use super::lasso::Lasso;
+use super::pending::{NONE, PendingStates};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::FilteredGraph;
+use crate::util::hashing::FastMap;
+use crate::util::memory::can_map;
+
+/// A fair run that an automaton accepts. Each step is a tree and the state that it leads to.
+pub struct AcceptedRun {
+    pub start: u32,
+    pub stem: Vec<(u32, u32)>,
+    /// The steps that repeat forever; empty if the run stutters.
+    pub cycle: Vec<(u32, u32)>,
+}
+
+impl AcceptedRun {
+    /// Describes the same run in the fewest steps. The automaton may have needed several rounds of the cycle.
+    fn shorten(&mut self) {
+        let cycle = &mut self.cycle;
+        let is_period = |&length: &usize| cycle.chunks(length).all(|round| round == &cycle[..length]);
+        let period = (1..cycle.len()).filter(|length| cycle.len() % length == 0).find(is_period);
+        cycle.truncate(period.unwrap_or(cycle.len()));
+        while !cycle.is_empty() && self.stem.last() == cycle.last() {
+            let source_in_stem = self.stem.len().checked_sub(2).map_or(self.start, |at| self.stem[at].1);
+            if source_in_stem != cycle[(2 * cycle.len() - 2) % cycle.len()].1 {
+                break;
+            }
+            self.stem.pop();
+            cycle.rotate_right(1);
+        }
+    }
+}
+
+/// The target of the steps that lie on no accepted cycle. Those of fair actions remain, since they are enabled.
+const SINK: u32 = 0;
+
+/// Estimated memory use of a node, with that of the searches for components and cycles, and of a step.
+const BYTES_PER_NODE: u64 = 80;
+const BYTES_PER_STEP: u64 = 12;
+/// The number of nodes between two checks of the memory.
+const NODES_PER_CHECK: usize = 1 << 16;
+
+/// A state of the graph and one of the automaton.
+#[derive(Clone, Copy)]
+struct Node {
+    state: u32,
+    automaton_state: u32,
+    /// The tree of the step by which it was reached first.
+    tree: u32,
+}
+
+/// The factors of a product.
+#[derive(Clone, Copy)]
+pub struct Factors<'a> {
+    pub graph: &'a StateGraph,
+    pub fairness: &'a [Fairness],
+    /// The number of initial states, which come first.
+    pub initial_count: u32,
+    pub alphabet: &'a Alphabet<'a>,
+    pub automaton: &'a Automaton,
+}
+
+/// The reachable nodes whose state is expanded, numbered in breadth-first order.
+pub struct Product<'a> {
+    factors: Factors<'a>,
+    nodes: Vec<Node>,
+    /// For each state of the automaton that was reached, the node of each state, or `SINK` if it has none.
+    numbers: Vec<Vec<u32>>,
+    predecessors: Vec<u32>,
+    /// For each distance from an initial node, the number of nodes within it.
+    level_ends: Vec<u32>,
+    /// The steps of the nodes that were expanded. Only a node whose automaton state is recurring has any.
+    graph: StateGraph,
+    /// The eventualities that each step postpones.
+    postponed: Vec<u32>,
+    is_recurring: Vec<bool>,
+    is_universal: Vec<bool>,
+    /// The first node at which an accepted fair run can stutter forever.
+    stuttering: Option<u32>,
+    /// Whether the automaton accepts every continuation of some path.
+    pub has_bad_prefix: bool,
+}
+
+/// Buffers that the expansions of all nodes share.
+#[derive(Default)]
+struct Scratch {
+    /// By state of the automaton and letter.
+    moves: FastMap<(u32, u64), Moves>,
+    targets: Vec<u32>,
+    trees: Vec<u32>,
+}
+
+impl<'a> Product<'a> {
+    /// Builds the product; with `stops_at_bad_prefix`, only until it has one.
+    pub fn build(
+        factors: Factors<'a>,
+        stops_at_bad_prefix: bool,
+        budget: &Budget,
+    ) -> Result<Product<'a>, StopReason> {
+        let automaton = factors.automaton;
+        let mut product = Product {
+            factors,
+            nodes: vec![Node { state: NONE, automaton_state: 0, tree: NONE }],
+            numbers: vec![Vec::new(); automaton.len()],
+            predecessors: vec![SINK],
+            level_ends: Vec::new(),
+            graph: StateGraph::with_capacity(factors.graph.len(), 0),
+            postponed: Vec::new(),
+            is_recurring: automaton.find_recurring(budget)?,
+            is_universal: (0..automaton.len() as u32).map(|state| automaton.is_universal(state)).collect(),
+            stuttering: None,
+            has_bad_prefix: false,
+        };
+        product.graph.append(&[0], &[], &[], &[]);
+        for state in 0..factors.initial_count {
+            product
+                .find_or_add(Node { state, automaton_state: 0, tree: NONE }, product.nodes.len() as u32)?;
+        }
+        let mut scratch = Scratch::default();
+        while product.graph.len() < product.nodes.len() && !(stops_at_bad_prefix && product.has_bad_prefix) {
+            product.level_ends.push(product.nodes.len() as u32);
+            for number in product.graph.len()..product.nodes.len() {
+                if number % NODES_PER_CHECK == 0 {
+                    product.check_memory()?;
+                }
+                budget.tick(1)?;
+                product.expand(number as u32, &mut scratch)?;
+            }
+        }
+        Ok(product)
+    }
+
+    /// Adds the successors of the next node, and its steps.
+    fn expand(&mut self, number: u32, scratch: &mut Scratch) -> Result<(), StopReason> {
+        let Factors { graph, fairness, alphabet, automaton, .. } = self.factors;
+        let Scratch { moves: cache, targets, trees } = scratch;
+        let Node { state, automaton_state: from, .. } = self.nodes[number as usize];
+        let is_fair = |step| fairness[graph.tree(step) as usize] != Fairness::None;
+        let letter = alphabet.letter_of_state(graph, state);
+        let mut moves = &*cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
+        if moves.accepts_repetition && !graph.edges(state).any(is_fair) {
+            self.stuttering.get_or_insert(number);
+        }
+        let (is_recurring, mut step_letter) = (self.is_recurring[from as usize], 0);
+        for step in graph.edges(state) {
+            let tree = graph.tree(step);
+            if alphabet.letter_of_step(tree) != step_letter {
+                step_letter = alphabet.letter_of_step(tree);
+                let letter = letter | step_letter;
+                moves = cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
+            }
+            for &(to, postponed) in &moves.targets {
+                self.has_bad_prefix |= self.is_universal[to as usize];
+                let target =
+                    self.find_or_add(Node { state: graph.target(step), automaton_state: to, tree }, number)?;
+                if is_recurring && self.is_recurring[to as usize] {
+                    targets.push(target);
+                    trees.push(tree);
+                    self.postponed.push(postponed);
+                }
+            }
+            if is_recurring && trees.last() != Some(&tree) && is_fair(step) {
+                targets.push(SINK);
+                trees.push(tree);
+                self.postponed.push(u32::MAX);
+            }
+        }
+        let fits = self.graph.append(&[targets.len() as u32], targets, trees, &[]);
+        targets.clear();
+        trees.clear();
+        if fits { Ok(()) } else { Err(StopReason::Memory) }
+    }
+
+    /// Returns the number of a node, and adds it if it is new. An unexpanded state gets the sink.
+    #[inline]
+    fn find_or_add(&mut self, node: Node, predecessor: u32) -> Result<u32, StopReason> {
+        let (graph, numbers) = (self.factors.graph, &mut self.numbers[node.automaton_state as usize]);
+        if numbers.is_empty() {
+            if !can_map(4 * graph.len() as u64) {
+                return Err(StopReason::Memory);
+            }
+            *numbers = vec![SINK; graph.len()];
+        }
+        let number = &mut numbers[node.state as usize];
+        if *number == SINK && !graph.is_unexpanded(node.state) {
+            *number = self.nodes.len() as u32;
+            self.nodes.push(node);
+            self.predecessors.push(predecessor);
+        }
+        Ok(*number)
+    }
+
+    /// Checks that the vectors can double, and that the later searches fit.
+    fn check_memory(&self) -> Result<(), StopReason> {
+        let bytes =
+            BYTES_PER_NODE * self.nodes.len() as u64 + 2 * BYTES_PER_STEP * self.postponed.len() as u64;
+        if self.nodes.len() < (NONE / 2) as usize && can_map(bytes) {
+            Ok(())
+        } else {
+            Err(StopReason::Memory)
+        }
+    }
+
+    /// Ends the construction, and returns its shortest paths.
+    fn take_paths(&mut self) -> PendingStates {
+        self.numbers.clear();
+        PendingStates::in_order(take(&mut self.predecessors), take(&mut self.level_ends))
+    }
+
+    fn fair_cycles(&'a self, pending: &'a PendingStates) -> FairCycles<'a, Self> {
+        FairCycles { graph: &self.graph, fairness: self.factors.fairness, pending, acceptance: self }
+    }
+
+    /// Returns a short fair run that the automaton accepts, or `None` if there is none.
+    pub fn find_accepted_run(mut self, budget: &Budget) -> Result<Option<AcceptedRun>, StopReason> {
+        let paths = self.take_paths();
+        let stuttering = self.stuttering.map(|node| Lasso {
+            stem: paths.path(node),
+            cycle: Vec::new(),
+            length: paths.distance(node),
+        });
+        Ok(self.fair_cycles(&paths).find_lasso(stuttering, budget)?.map(|lasso| self.project(&lasso)))
+    }
+
+    /// Returns whether the automaton accepts some fair run.
+    pub fn has_accepted_run(mut self, budget: &Budget) -> Result<bool, StopReason> {
+        let paths = self.take_paths();
+        Ok(self.stuttering.is_some() || self.fair_cycles(&paths).exist(budget)?)
+    }
+
+    /// Returns the run of the state graph that a lasso of the product stands for.
+    fn project(&self, lasso: &Lasso) -> AcceptedRun {
+        let node = |number: u32| self.nodes[number as usize];
+        let describe = |&step: &u32| (self.graph.tree(step), node(self.graph.target(step)).state);
+        let mut run = AcceptedRun {
+            start: node(lasso.stem[0]).state,
+            stem: lasso.stem[1..].iter().map(|&number| (node(number).tree, node(number).state)).collect(),
+            cycle: lasso.cycle.iter().map(describe).collect(),
+        };
+        run.shorten();
+        run
+    }
+}
+
+impl Acceptance for Product<'_> {
+    fn may_repeat(&self, node: u32) -> bool {
+        !self.graph.edges(node).is_empty()
+    }
+
+    fn accepts(&self, scc: &Scc) -> bool {
+        let mut pending = u32::MAX;
+        scc.internal_steps().any(|step| {
+            pending &= self.postponed_by(step);
+            pending == 0
+        })
+    }
+
+    fn pending_at(&self, _: u32) -> u32 {
+        u32::MAX
+    }
+
+    fn postponed_by(&self, step: u32) -> u32 {
+        self.postponed[step as usize]
+    }
+}

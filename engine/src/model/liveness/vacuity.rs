@@ -1,0 +1,52 @@
+//! Vacuity detection: whether a bounded search exercised a property that has no counterexample.
+
+use super::fairness::{self, Fairness};
+use super::graph::{GOAL, Labels, StateGraph, TRIGGER};
+use super::{Formula, Property, stuck};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::FilteredGraph;
+
+/// The evidence from the expanded states that a property was exercised.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Evidence {
+    /// The goal holds in some state.
+    pub has_goal: bool,
+    /// The trigger of a leads-to property holds in some state; true for all other properties.
+    pub has_trigger: bool,
+    /// Some fair run stays among the expanded states, and passes the trigger if there is one. For
+    /// recoverability: every expanded state has a path to the goal among them.
+    pub has_witness: bool,
+}
+
+/// Collects the evidence for a property. `has_fair_run` caches the part that is the same for all properties.
+pub fn collect_evidence(
+    graph: &StateGraph,
+    fairness: &[Fairness],
+    levels: &[u32],
+    (property, labels): (Property, &Labels),
+    has_fair_run: &mut Option<bool>,
+    budget: &Budget,
+) -> Result<Evidence, StopReason> {
+    let states = || 0..graph.len() as u32;
+    let holds_somewhere = |flag| states().any(|state| labels.has(state, flag) && !graph.is_unexpanded(state));
+    // Without its goal, a property is violated by exactly the fair runs that it applies to.
+    let has_applicable_run = |formula| {
+        let mut triggers = Labels::default();
+        states().for_each(|state| triggers.push(if labels.has(state, TRIGGER) { TRIGGER } else { 0 }));
+        fairness::find_fair_violation(graph, fairness, levels, formula, &triggers, budget)
+            .map(|run| run.is_some())
+    };
+    let has_witness = match (property, *has_fair_run) {
+        (Property::Recoverable, _) => {
+            let is_goal = |state| labels.has(state, GOAL) && !graph.is_unexpanded(state);
+            stuck::find_states_not_reaching(graph, is_goal, budget)?
+                .into_iter()
+                .all(|state| graph.is_unexpanded(state))
+        }
+        (Property::Temporal(Formula::LeadsTo), _) => has_applicable_run(Formula::LeadsTo)?,
+        (_, Some(cached)) => cached,
+        (_, None) => *has_fair_run.insert(has_applicable_run(Formula::AlwaysEventually)?),
+    };
+    let has_trigger = property != Property::Temporal(Formula::LeadsTo) || holds_somewhere(TRIGGER);
+    Ok(Evidence { has_goal: holds_somewhere(GOAL), has_trigger, has_witness })
+}

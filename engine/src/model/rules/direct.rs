@@ -1,0 +1,194 @@
+//! The results of direct runs: methods that Python ran on one state without recording a footprint.
+//!
+//! A result is valid for its state only, so the table is keyed by whole states. Keys do not depend on a
+//! layout. The table is kept for the whole search, because traces and liveness checking expand states again.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Leaf;
+use crate::util::hashing::{FastMap, FastSet};
+use crate::util::records::{read_varint, write_varint};
+
+/// A state, as varints: for each non-zero slot, its distance from the previous one and its value.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct StateKey(pub Arc<[u8]>);
+
+impl StateKey {
+    pub fn new(values: impl Iterator<Item = u32>) -> StateKey {
+        let (mut bytes, mut previous) = (Vec::with_capacity(128), 0);
+        for (slot, value) in values.enumerate().filter(|&(_, value)| value != 0) {
+            write_varint(&mut bytes, (slot - previous) as u64);
+            write_varint(&mut bytes, u64::from(value));
+            previous = slot;
+        }
+        StateKey(bytes.into())
+    }
+
+    /// Iterates over the non-zero slots and their values, in ascending order.
+    fn entries(&self) -> impl Iterator<Item = (u32, u32)> {
+        let (mut position, mut slot) = (0, 0);
+        std::iter::from_fn(move || {
+            (position < self.0.len()).then(|| {
+                slot += read_varint(&self.0, &mut position) as u32;
+                (slot, read_varint(&self.0, &mut position) as u32)
+            })
+        })
+    }
+
+    /// Returns the (slot, value) writes that turn `before` into this state.
+    pub fn changes_from(&self, before: &StateKey) -> Vec<(u32, u32)> {
+        let (mut old, mut changes) = (before.entries().peekable(), Vec::new());
+        for (slot, value) in self.entries() {
+            while let Some((cleared, _)) = old.next_if(|&(old_slot, _)| old_slot < slot) {
+                changes.push((cleared, 0));
+            }
+            if old.next_if(|&(old_slot, _)| old_slot == slot) != Some((slot, value)) {
+                changes.push((slot, value));
+            }
+        }
+        changes.extend(old.map(|(cleared, _)| (cleared, 0)));
+        changes
+    }
+}
+
+/// The result of one direct run. A step with choices has one for each combination that is not disabled.
+#[derive(Clone, PartialEq, Debug)]
+pub struct DirectResult {
+    pub tree: u32,
+    /// For a step property: the outcome of the step that it was evaluated on.
+    pub step: Option<u32>,
+    pub picks: Vec<u32>,
+    pub leaf: Leaf,
+}
+
+/// The direct results of one state, sorted by step and tree.
+#[derive(Default)]
+pub struct StateResults {
+    pub state: StateKey,
+    results: Vec<DirectResult>,
+}
+
+impl StateResults {
+    /// Returns the results of a tree in the order of their picks; none if it was not run on this state.
+    pub fn get(&self, tree: u32, step: Option<u32>) -> &[DirectResult] {
+        let start = self.results.partition_point(|result| (result.step, result.tree) < (step, tree));
+        let rest = &self.results[start..];
+        &rest[..rest.iter().take_while(|result| (result.step, result.tree) == (step, tree)).count()]
+    }
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct DirectTable {
+    /// The trees whose gaps are filled by direct runs, in ascending order.
+    pub trees: Vec<u32>,
+    results: FastMap<StateKey, Arc<[u8]>>,
+    /// The distinct values of `results`, which many states share.
+    #[serde(skip)]
+    shared: FastSet<Arc<[u8]>>,
+}
+
+impl DirectTable {
+    #[inline]
+    pub fn is_direct(&self, tree: u32) -> bool {
+        !self.trees.is_empty() && self.trees.binary_search(&tree).is_ok()
+    }
+
+    /// Returns whether any tree is, or has been, run directly.
+    #[inline]
+    pub fn is_used(&self) -> bool {
+        !self.trees.is_empty() || !self.results.is_empty()
+    }
+
+    /// Adds results of trees that have none in this state yet.
+    pub fn add(&mut self, state: &StateKey, results: &[DirectResult]) {
+        let mut bytes = Vec::new();
+        if let Some(earlier) = self.results.remove(state) {
+            bytes.extend_from_slice(&earlier);
+            if Arc::strong_count(&earlier) == 2 {
+                self.shared.remove(&earlier); // no other state has these results
+            }
+        }
+        results.iter().for_each(|result| encode(result, &mut bytes));
+        let encoded = self.shared.get(bytes.as_slice()).cloned().unwrap_or_else(|| {
+            let encoded: Arc<[u8]> = bytes.into();
+            self.shared.insert(Arc::clone(&encoded));
+            encoded
+        });
+        self.results.insert(state.clone(), encoded);
+    }
+
+    pub fn load(&self, state: StateKey) -> StateResults {
+        let bytes = self.results.get(&state).map_or(&[][..], |bytes| bytes);
+        let (mut results, mut position) = (Vec::with_capacity(bytes.len() / 4), 0);
+        while position < bytes.len() {
+            results.push(decode(|| read_varint(bytes, &mut position)));
+        }
+        results.sort_by_key(|result| (result.step, result.tree));
+        StateResults { state, results }
+    }
+}
+
+fn encode(result: &DirectResult, bytes: &mut Vec<u8>) {
+    let leaf = match result.leaf {
+        Leaf::Disabled => 0,
+        Leaf::Outcome(outcome) => 2 * u64::from(outcome) + 1,
+        Leaf::Raised(error) => 2 * u64::from(error) + 2,
+    };
+    let step = result.step.map_or(0, |outcome| u64::from(outcome) + 1);
+    for number in [u64::from(result.tree), step, leaf, result.picks.len() as u64] {
+        write_varint(bytes, number);
+    }
+    result.picks.iter().for_each(|&pick| write_varint(bytes, u64::from(pick)));
+}
+
+fn decode(mut next: impl FnMut() -> u64) -> DirectResult {
+    let tree = next() as u32;
+    let step = next().checked_sub(1).map(|outcome| outcome as u32);
+    let leaf = match next() {
+        0 => Leaf::Disabled,
+        odd if odd % 2 == 1 => Leaf::Outcome((odd / 2) as u32),
+        even => Leaf::Raised((even / 2 - 1) as u32),
+    };
+    let picks = (0..next()).map(|_| next() as u32).collect();
+    DirectResult { tree, step, picks, leaf }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(values: &[u32]) -> StateKey {
+        StateKey::new(values.iter().copied())
+    }
+
+    #[test]
+    fn new_slots_do_not_change_a_key() {
+        assert!(key(&[0, 300]) == key(&[0, 300, 0, 0]));
+        assert!(key(&[1, 0]) != key(&[0, 1]));
+    }
+
+    #[test]
+    fn changes_are_the_slots_that_differ() {
+        let changes = key(&[0, 2, 7, 0, 1]).changes_from(&key(&[5, 2, 3, 0, 0, 9]));
+        assert_eq!(changes, [(0, 0), (2, 7), (4, 1), (5, 0)]);
+    }
+
+    #[test]
+    fn results_accumulate_for_each_state() {
+        let result =
+            |tree, step, picks: &[u32], leaf| DirectResult { tree, step, picks: picks.to_vec(), leaf };
+        let branches =
+            [result(200, None, &[0, 1], Leaf::Outcome(0)), result(200, None, &[1], Leaf::Raised(0))];
+        let later = [result(3, None, &[], Leaf::Disabled), result(3, Some(0), &[], Leaf::Outcome(1))];
+        let mut table = DirectTable::default();
+        table.add(&key(&[1]), &branches);
+        table.add(&key(&[2]), &branches);
+        table.add(&key(&[1]), &later);
+        let (first, second) = (table.load(key(&[1])), table.load(key(&[2])));
+        assert_eq!(first.get(200, None), branches);
+        assert_eq!((first.get(3, None), first.get(3, Some(0))), (&later[..1], &later[1..]));
+        assert_eq!((second.get(200, None), second.get(3, None)), (&branches[..], &[][..]));
+    }
+}

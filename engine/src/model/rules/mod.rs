@@ -1,0 +1,371 @@
+//! The learned behaviour of a model: slots, observations, outcomes and decision trees.
+//!
+//! Everything here is identified by a number. A *slot* is the smallest unit of state, with values `0..size`
+//! and default 0. A *tree* holds the footprints of one method with fixed arguments: inner nodes are
+//! observations or choices, and leaves are results. Python fills the trees; searches only read them.
+
+mod direct;
+mod forest;
+mod independence;
+mod observation;
+
+pub use direct::{DirectResult, DirectTable, StateKey, StateResults};
+pub use forest::{
+    CONTINUATION_BASE, Contradiction, Forest, Gap, Leaf, Node, NodeId, Tree, TreeKind, WalkEnd,
+};
+pub use independence::{Independence, SleepSet, StepId, UNKNOWN_STEP};
+pub use observation::{Group, Observation, Operator, View};
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, Hash};
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::symmetry::Symmetry;
+use crate::util::hashing::{FastMap, FastSet, FxHasher};
+
+/// The smallest unit of state.
+#[derive(Serialize, Deserialize)]
+pub struct Slot {
+    /// Its values are `0..size`.
+    pub size: u32,
+    /// Whether the slot is limited to two values, and so needs no spare bits.
+    pub boolean: bool,
+    /// The trees in which some observation depends on this slot.
+    pub observers: Vec<u32>,
+}
+
+/// The effect of a step: constant writes, then blind updates in order.
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Outcome {
+    pub writes: Vec<(u32, u32)>,
+    pub operators: Vec<u32>,
+}
+
+/// Outcomes in the order of their first use.
+#[derive(Default, Serialize, Deserialize)]
+pub struct UsedOutcomes {
+    pub order: Vec<u32>,
+    #[serde(skip)]
+    members: FastSet<u32>,
+}
+
+impl UsedOutcomes {
+    fn add(&mut self, outcome: u32) {
+        if self.members.insert(outcome) {
+            self.order.push(outcome);
+        }
+    }
+}
+
+/// The tree and the hash of a learned footprint. The tree is `u32::MAX` for entries of blind updates.
+pub type RuleDigest = (u32, u64);
+
+/// Everything learned about one model. A copy sent to another machine omits the fields that only learning
+/// needs.
+#[derive(Default, Serialize, Deserialize)]
+pub struct RuleSet {
+    pub slots: Vec<Slot>,
+    pub groups: Vec<Group>,
+    pub views: Vec<View>,
+    pub operators: Vec<Operator>,
+    pub observations: Vec<Observation>,
+    pub outcomes: Vec<Outcome>,
+    pub forest: Forest,
+    pub direct: DirectTable,
+    #[serde(skip)]
+    pub independence: Independence,
+    #[serde(skip)]
+    observation_ids: HashMap<Observation, u32>,
+    #[serde(skip)]
+    outcome_ids: FastMap<Outcome, u32>,
+    /// The outcomes of steps, which write this model's slots.
+    pub step_outcomes: UsedOutcomes,
+    /// The outcomes of mappings, which write the abstract model's slots. An outcome may be in both lists.
+    pub mapping_outcomes: UsedOutcomes,
+    /// A log of the slots whose observing trees have changed.
+    pub changed_slots: Vec<u32>,
+    /// Incremented whenever a slot or group is added or grows, so that a search can cheaply detect an
+    /// outdated layout.
+    pub growth_count: u64,
+    /// The symmetry group, if symmetry reduction is on.
+    pub symmetry: Option<Symmetry>,
+    /// Digests of the learned footprints and blind updates, in order, for checkpoints; `None` if they are not
+    /// recorded.
+    #[serde(skip)]
+    pub digests: Option<Vec<RuleDigest>>,
+    /// A digest of the model's structure: its slots, trees and views, and their values.
+    #[serde(skip)]
+    pub structure_digest: FxHasher,
+}
+
+impl RuleSet {
+    pub fn add_slot(&mut self, boolean: bool) -> u32 {
+        self.slots.push(Slot { size: 1, boolean, observers: Vec::new() });
+        self.growth_count += 1;
+        self.slots.len() as u32 - 1
+    }
+
+    pub fn grow_slot(&mut self, slot: u32, size: u32) {
+        let current = &mut self.slots[slot as usize].size;
+        if size > *current {
+            *current = size;
+            self.growth_count += 1;
+        }
+    }
+
+    pub fn add_group(&mut self) -> u32 {
+        self.groups.push(Group::default());
+        self.growth_count += 1;
+        self.groups.len() as u32 - 1
+    }
+
+    /// Appends a slot to a group. Trees that observe the group now also observe the slot.
+    pub fn extend_group(&mut self, group: u32, slot: u32) {
+        self.groups[group as usize].slots.push(slot);
+        self.independence.extend_group(group, slot);
+        self.growth_count += 1;
+        let observers = self.groups[group as usize].observers.clone();
+        for tree in observers {
+            self.add_observer(slot, tree);
+        }
+    }
+
+    /// Returns the id of an observation. Equal observations have equal ids.
+    pub fn intern_observation(&mut self, observation: Observation) -> u32 {
+        *self.observation_ids.entry(observation).or_insert_with(|| {
+            self.observations.push(observation);
+            self.observations.len() as u32 - 1
+        })
+    }
+
+    /// Returns the id of an outcome. Equal outcomes have equal ids.
+    pub fn intern_outcome(&mut self, outcome: Outcome) -> u32 {
+        if let Some(&id) = self.outcome_ids.get(&outcome) {
+            return id;
+        }
+        let id = self.outcomes.len() as u32;
+        self.outcomes.push(outcome.clone());
+        self.outcome_ids.insert(outcome, id);
+        id
+    }
+
+    /// Returns, for each enabled footprint of a step, its tree and the slots that it reads or writes.
+    pub fn dependencies(&self) -> Vec<(u32, Vec<u32>)> {
+        let mut footprints = Vec::new();
+        let trees = 0..self.forest.trees.len() as u32;
+        for tree in trees.filter(|&tree| self.forest.trees[tree as usize].kind == TreeKind::Step) {
+            self.forest.for_each_footprint(tree, &mut |_, path, leaf| {
+                let Leaf::Outcome(outcome) = leaf else { return };
+                let mut slots = self.written_slots(outcome);
+                slots.extend(self.read_slots(path));
+                slots.sort_unstable();
+                slots.dedup();
+                footprints.push((tree, slots));
+            });
+        }
+        footprints
+    }
+
+    /// Returns the slots that an outcome writes or updates.
+    pub fn written_slots(&self, outcome: u32) -> Vec<u32> {
+        let outcome = &self.outcomes[outcome as usize];
+        let updated = outcome.operators.iter().map(|&operator| self.operators[operator as usize].slot);
+        outcome.writes.iter().map(|&(slot, _)| slot).chain(updated).collect()
+    }
+
+    /// Iterates over the observations on a footprint's path, with their values.
+    pub fn path_observations(&self, path: &[(i64, u32)]) -> impl Iterator<Item = (Observation, u32)> {
+        path.iter().filter(|step| step.0 >= 0).map(|&(id, value)| (self.observations[id as usize], value))
+    }
+
+    /// Returns the slots that the observations on a footprint's path depend on.
+    pub fn read_slots(&self, path: &[(i64, u32)]) -> Vec<u32> {
+        let mut slots = Vec::new();
+        for (observation, value) in self.path_observations(path) {
+            self.add_read_slots(&mut slots, observation, value);
+        }
+        slots
+    }
+
+    /// Decodes the `value` of `Observation::Next { group, after }` into the skipped slots, which are not
+    /// members, and the slot of the first member, if any. Returns `None` if the value is impossible for this
+    /// group.
+    pub fn decode_first_member(&self, group: u32, after: u32, value: u32) -> Option<(&[u32], Option<u32>)> {
+        let slots = self.groups[group as usize].slots.get(after as usize..)?;
+        if value == 0 {
+            return Some((slots, None));
+        }
+        let (&first, skipped) = slots.get(..value.checked_sub(after)? as usize)?.split_last()?;
+        Some((skipped, Some(first)))
+    }
+
+    /// Adds the slots that an observation with this value depends on.
+    fn add_read_slots(&self, slots: &mut Vec<u32>, observation: Observation, value: u32) {
+        match observation {
+            Observation::Slot(slot) => slots.push(slot),
+            Observation::View(view) => slots.push(self.views[view as usize].slot),
+            Observation::Size(group) => slots.extend_from_slice(&self.groups[group as usize].slots),
+            Observation::Next { group, after } => {
+                if let Some((skipped, first)) = self.decode_first_member(group, after, value) {
+                    slots.extend_from_slice(skipped);
+                    slots.extend(first);
+                }
+            }
+        }
+    }
+
+    /// Extends the table of a blind update.
+    pub fn define_updates(&mut self, operator: u32, entries: &[(u32, u32)]) {
+        self.record_digest(u32::MAX, |rules| (rules.operators[operator as usize].slot, entries));
+        entries.iter().for_each(|&(before, after)| self.operators[operator as usize].define(before, after));
+    }
+
+    /// Records a digest of `content`, if digests are being recorded.
+    fn record_digest<T: Hash>(&mut self, tree: u32, content: impl FnOnce(&RuleSet) -> T) {
+        if let Some(mut digests) = self.digests.take() {
+            digests.push((tree, BuildHasherDefault::<FxHasher>::default().hash_one(content(self))));
+            self.digests = Some(digests);
+        }
+    }
+
+    /// Records one footprint of `tree`. See [`Forest::learn`].
+    pub fn learn(&mut self, tree: u32, path: &[(i64, u32)], leaf: Leaf) -> Result<(), Contradiction> {
+        self.record_digest(tree, |rules| {
+            let observations: Vec<(Observation, u32)> = rules.path_observations(path).collect();
+            let choices: Vec<(i64, u32)> = path.iter().copied().filter(|&(label, _)| label < 0).collect();
+            (observations, choices, leaf, rules.outcome_of(tree, leaf).cloned())
+        });
+        let new_observations = self.forest.learn(&self.observations, tree, path, leaf)?;
+        self.mark_used(tree, leaf);
+        if let (Leaf::Outcome(outcome), TreeKind::Step) = (leaf, self.forest.trees[tree as usize].kind) {
+            self.record_accesses(tree, path, outcome);
+        }
+        for observation in new_observations {
+            self.add_tree_observer(observation, tree);
+        }
+        if path.len() == 1 {
+            self.changed_slots.extend(self.first_slot(tree));
+        }
+        Ok(())
+    }
+
+    /// Returns the slot that a tree reads first, if its root reads a single slot or a view of one.
+    pub fn first_slot(&self, tree: u32) -> Option<u32> {
+        match self.forest.first_observation(tree)? {
+            Observation::Slot(slot) => Some(slot),
+            Observation::View(view) => Some(self.views[view as usize].slot),
+            Observation::Size(_) | Observation::Next { .. } => None,
+        }
+    }
+
+    /// Returns the leaf that a tree reaches directly if its first slot has this value.
+    pub fn first_leaf(&self, tree: u32, value: u32) -> Option<Leaf> {
+        let observed = match self.forest.first_observation(tree)? {
+            Observation::View(view) => *self.views[view as usize].results.get(value as usize)?,
+            _ => value,
+        };
+        self.forest.first_leaf(tree, observed)
+    }
+
+    /// Returns the effect that a leaf of a step or mapping stands for.
+    pub fn outcome_of(&self, tree: u32, leaf: Leaf) -> Option<&Outcome> {
+        match (leaf, self.forest.trees[tree as usize].kind) {
+            (Leaf::Outcome(outcome), TreeKind::Step | TreeKind::Mapping) => {
+                self.outcomes.get(outcome as usize)
+            }
+            _ => None,
+        }
+    }
+
+    /// Adds the outcome of a step or mapping to those that are compiled.
+    pub fn mark_used(&mut self, tree: u32, leaf: Leaf) {
+        match (leaf, self.forest.trees[tree as usize].kind) {
+            (Leaf::Outcome(outcome), TreeKind::Step) => self.step_outcomes.add(outcome),
+            (Leaf::Outcome(outcome), TreeKind::Mapping) => self.mapping_outcomes.add(outcome),
+            _ => {}
+        }
+    }
+
+    pub fn set_direct_trees(&mut self, trees: &[u32]) {
+        self.direct.trees = trees.to_vec();
+        if trees.iter().any(|&tree| self.forest.trees[tree as usize].kind == TreeKind::Bound) {
+            self.independence.bound_all_slots();
+        }
+    }
+
+    /// Records the accessed slots of an enabled step whose footprint has been learned.
+    fn record_accesses(&mut self, tree: u32, path: &[(i64, u32)], outcome: u32) {
+        let leaf = self.forest.follow(tree, path);
+        if self.independence.step_at(leaf) != UNKNOWN_STEP {
+            return;
+        }
+        let (mut read, mut groups) = (Vec::new(), Vec::new());
+        for (observation, value) in self.path_observations(path) {
+            self.add_read_slots(&mut read, observation, value);
+            // The first member of a group does not depend on the slots that join it later.
+            if let (Observation::Size(group), _) | (Observation::Next { group, .. }, 0) = (observation, value)
+            {
+                groups.push(group);
+            }
+        }
+        self.independence.add_step(tree, leaf, &read, &groups, &self.written_slots(outcome));
+    }
+
+    /// Rejects a leaf that is invalid for the kind of tree, or that writes a value outside a slot's range.
+    pub fn check_leaf(&self, tree: u32, leaf: Leaf) -> Result<(), String> {
+        let Leaf::Outcome(outcome) = leaf else { return Ok(()) };
+        match self.forest.trees[tree as usize].kind {
+            TreeKind::Step | TreeKind::Mapping if outcome as usize >= self.outcomes.len() => {
+                Err(format!("there is no outcome {outcome}"))
+            }
+            TreeKind::Step => self.outcomes[outcome as usize].writes.iter().try_for_each(|&(slot, value)| {
+                let is_valid = self.slots.get(slot as usize).is_some_and(|slot| value < slot.size);
+                if is_valid { Ok(()) } else { Err(format!("slot {slot} has no value {value}")) }
+            }),
+            TreeKind::Mapping if !self.outcomes[outcome as usize].operators.is_empty() => {
+                Err(String::from("a mapping assigns values, it has no operators"))
+            }
+            TreeKind::Mapping => Ok(()),
+            TreeKind::Liveness if outcome > 3 => {
+                Err(format!("a property says 0 to 3 of a state, not {outcome}"))
+            }
+            TreeKind::Liveness | TreeKind::Counter => Ok(()),
+            TreeKind::StepProperty | TreeKind::Continuation
+                if outcome as usize >= self.forest.trees.len() + CONTINUATION_BASE as usize =>
+            {
+                Err(format!("there is no tree {}", outcome - CONTINUATION_BASE))
+            }
+            TreeKind::StepProperty | TreeKind::Continuation => Ok(()),
+            _ if outcome > 1 => Err(format!("a property is 0 or 1, not {outcome}")),
+            _ => Ok(()),
+        }
+    }
+
+    fn add_tree_observer(&mut self, observation: Observation, tree: u32) {
+        match observation {
+            Observation::Slot(slot) => self.add_observer(slot, tree),
+            Observation::View(view) => self.add_observer(self.views[view as usize].slot, tree),
+            Observation::Size(group) | Observation::Next { group, .. } => {
+                let observers = &mut self.groups[group as usize].observers;
+                if !observers.contains(&tree) {
+                    observers.push(tree);
+                }
+                for slot in self.groups[group as usize].slots.clone() {
+                    self.add_observer(slot, tree);
+                }
+            }
+        }
+    }
+
+    fn add_observer(&mut self, slot: u32, tree: u32) {
+        let observers = &mut self.slots[slot as usize].observers;
+        if let Err(position) = observers.binary_search(&tree) {
+            observers.insert(position, tree);
+            self.changed_slots.push(slot);
+            if self.forest.trees[tree as usize].kind == TreeKind::Bound {
+                self.independence.add_bounded_slot(slot);
+            }
+        }
+    }
+}

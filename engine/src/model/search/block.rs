@@ -1,0 +1,438 @@
+//! A block: the task of checking and expanding a range of stored states.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::lookups::{LookupBatch, Successors};
+use super::report::{Finding, Tally};
+use super::task::{Context, Queries, Task};
+use super::{steps, violations};
+use crate::model::expand::{Expander, Step, StepCounts};
+use crate::model::rules::{SleepSet, StepId, UNKNOWN_STEP};
+
+/// The number of states in one task.
+pub const BLOCK_STATES: u32 = 512;
+/// The number of states that are expanded before their successors are stored.
+pub const WINDOW_STATES: u32 = 64 * BLOCK_STATES;
+
+/// The work that is done on each state of a block.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BlockMode {
+    /// Check properties only.
+    Check,
+    /// Check properties and generate successors.
+    Expand,
+    /// Check properties, deadlock and exceptions in steps, but generate no successors.
+    Inspect,
+}
+
+impl BlockMode {
+    /// Returns the mode for the rest of a level once an invalid step is known. A finding in a state of the
+    /// level would have a shorter trace, so the remaining states are still checked.
+    pub fn without_steps(self) -> BlockMode {
+        match self {
+            BlockMode::Check => BlockMode::Check,
+            BlockMode::Expand | BlockMode::Inspect => BlockMode::Inspect,
+        }
+    }
+}
+
+pub struct Block {
+    pub range: Range<u32>,
+    /// The step that first reached each state of the range; empty if they are unknown.
+    pub last_steps: Vec<StepId>,
+    /// The first unfinished state.
+    next: u32,
+    /// The later states that are finished too, as bits. See `try_expand_ahead`.
+    finished_ahead: [u64; BLOCK_STATES as usize / 64],
+    mode: BlockMode,
+    /// Whether the range holds initial states, whose images must be initial states of the abstract model.
+    is_initial: bool,
+    pub successors: Successors,
+    pub tally: Tally,
+    pub finding: Option<Finding>,
+    /// The goals that were reached, each with its first state.
+    pub goals: Vec<(u32, u32)>,
+    queries: Queries,
+    /// On a cluster worker: the states left to the coordinator because of a query, a goal or a finding.
+    pub deferred: Option<Vec<u32>>,
+    /// The steps that are not in `tally` yet.
+    step_counts: StepCounts,
+    /// A buffer for the steps of the current state.
+    steps: Vec<Step>,
+}
+
+impl Block {
+    pub fn new(range: Range<u32>, mode: BlockMode, is_initial: bool) -> Block {
+        Block {
+            next: range.start,
+            range,
+            finished_ahead: Default::default(),
+            mode,
+            is_initial,
+            last_steps: Vec::new(),
+            successors: Successors::default(),
+            step_counts: StepCounts::default(),
+            tally: Tally::default(),
+            finding: None,
+            goals: Vec::new(),
+            queries: Queries::default(),
+            deferred: None,
+            steps: Vec::new(),
+        }
+    }
+
+    /// Splits a window into blocks.
+    pub fn split_window(window: Range<u32>, mode: BlockMode, is_initial: bool) -> Vec<Block> {
+        let starts = window.clone().step_by(BLOCK_STATES as usize);
+        starts
+            .map(|from| Block::new(from..window.end.min(from.saturating_add(BLOCK_STATES)), mode, is_initial))
+            .collect()
+    }
+
+    /// On a cluster worker, defers a state that needs the coordinator. Returns whether it was deferred.
+    #[inline]
+    fn try_defer(&mut self, index: u32, is_done: bool) -> bool {
+        let Some(deferred) = &mut self.deferred else { return false };
+        if is_done && self.finding.is_none() && self.goals.is_empty() {
+            return false;
+        }
+        deferred.push(index);
+        (self.finding, self.goals, self.queries) = Default::default();
+        self.next = index + 1;
+        true
+    }
+
+    /// Re-evaluates the properties of the current state. Returns false if there are queries.
+    fn evaluate_properties(&mut self, context: &Context, expander: &mut Expander) -> bool {
+        let mut misses = Vec::new();
+        expander.refresh_properties(context.snapshot, &mut misses);
+        if misses.is_empty() {
+            return true;
+        }
+        self.queries.add(&mut misses);
+        false
+    }
+
+    /// Re-evaluates the steps of the current state. Returns false if there are queries.
+    #[inline(always)]
+    fn evaluate_steps(&mut self, context: &Context, expander: &mut Expander) -> bool {
+        let mut misses = Vec::new();
+        expander.refresh_steps(context.snapshot, &mut misses);
+        if misses.is_empty() {
+            return true;
+        }
+        self.queries.add(&mut misses);
+        false
+    }
+
+    /// Checks the current state, whose properties must be up to date.
+    fn check_state(&mut self, context: &Context, expander: &Expander, index: u32) {
+        if !self.detect_violation(context, expander, index) {
+            self.record_goals(context, expander, index);
+            if self.is_initial {
+                self.finding = violations::check_initial_state(context, expander, index);
+            }
+        }
+    }
+
+    /// Sets the finding of the current state, and returns whether there is one.
+    #[inline]
+    fn detect_violation(&mut self, context: &Context, expander: &Expander, index: u32) -> bool {
+        if expander.violated.is_empty() {
+            return false;
+        }
+        self.finding = violations::check_properties(context, expander, index);
+        self.finding.is_some()
+    }
+
+    fn record_goals(&mut self, context: &Context, expander: &Expander, index: u32) {
+        if expander.goals.is_empty() {
+            return;
+        }
+        let mut from = 0;
+        while let Some(tree) = expander.goals.first_from(from) {
+            from = tree + 1;
+            if !context.snapshot.reached_goals.contains(tree)
+                && self.goals.iter().all(|&(goal, _)| goal != tree)
+            {
+                self.goals.push((tree, index));
+            }
+        }
+    }
+
+    /// Adds the current state to its categories, unless it exceeds a bound or is merged.
+    fn count_categories(&mut self, context: &Context, expander: &Expander, index: u32) {
+        if expander.counters.is_empty()
+            || !expander.exceeded_bounds.is_empty()
+            || context.snapshot.merged.contains(index)
+        {
+            return;
+        }
+        let trees = std::iter::successors(expander.counters.first_from(0), |tree| {
+            expander.counters.first_from(tree + 1)
+        });
+        let mut categories: Vec<u32> = trees.filter_map(|tree| expander.counter_category(tree)).collect();
+        categories.sort_unstable();
+        categories.dedup();
+        categories
+            .into_iter()
+            .for_each(|category| self.tally.count_category(category, context.snapshot.orbit_size(index)));
+    }
+
+    /// Expands the current state. Returns false if there are queries. The state is then not counted, but its
+    /// first successors may stay in the batch: they are generated again in the same order.
+    fn expand(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        batch: &mut LookupBatch,
+        index: u32,
+    ) -> bool {
+        if !self.evaluate_steps(context, expander) {
+            return false;
+        }
+        // The properties have been checked, so a violation now comes from a step.
+        if self.detect_violation(context, expander, index) {
+            return true;
+        }
+        if expander.enabled.is_empty() {
+            self.tally.terminal += context.snapshot.orbit_size(index);
+            self.finding = violations::check_deadlock(context, expander, index);
+            return true;
+        }
+        self.mode == BlockMode::Inspect || self.take_steps(context, expander, batch, index)
+    }
+
+    /// Expands a state although an earlier one waits for Python, if it needs no query and has nothing to report.
+    /// That saves evaluating it twice. Returns false if its queries remain to be collected.
+    fn try_expand_ahead(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        batch: &mut LookupBatch,
+        index: u32,
+    ) -> bool {
+        if self.is_initial || self.mode != BlockMode::Expand || context.snapshot.needs_words {
+            return false;
+        }
+        if !self.evaluate_steps(context, expander) {
+            return true;
+        }
+        let is_plain =
+            expander.violated.is_empty() && expander.goals.is_empty() && expander.counters.is_empty();
+        if !is_plain || expander.enabled.is_empty() {
+            return false;
+        }
+        let position = (index - self.range.start) as usize;
+        self.finished_ahead[position / 64] |=
+            u64::from(self.take_steps(context, expander, batch, index)) << (position % 64);
+        true
+    }
+
+    /// Collects the queries of a state that will be expanded later.
+    fn collect_queries(&mut self, context: &Context, expander: &mut Expander) {
+        if !self.evaluate_steps(context, expander) {
+            return;
+        }
+        if let (false, Some(refinement)) = (expander.enabled.is_empty(), context.refinement) {
+            self.queries
+                .abstract_states
+                .extend(refinement.abstract_state(context.snapshot, expander).into_unexpanded());
+        }
+        expander.find_missing_updates(context.snapshot, |missing| self.queries.add_update(missing));
+        if self.mode == BlockMode::Expand && context.snapshot.affected.has_direct_checks {
+            self.collect_step_queries(context, expander);
+        }
+    }
+
+    /// Collects the queries of the checks of each step. Direct checks have some in every state, so finding
+    /// them only when the state is expanded would take one round for each.
+    fn collect_step_queries(&mut self, context: &Context, expander: &mut Expander) {
+        let from = context.refinement.map(|refinement| refinement.abstract_state(context.snapshot, expander));
+        let abstract_count = self.queries.abstract_states.len();
+        for (_, _, outcome) in expander.outcomes() {
+            if let Ok(target) = expander.apply_outcome(context.snapshot, outcome) {
+                steps::check_step(context, expander, from.as_ref(), (outcome, target), &mut self.queries);
+            }
+        }
+        self.queries.abstract_states.truncate(abstract_count); // the caller has queried this one
+    }
+
+    #[inline(always)]
+    fn take_steps(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        batch: &mut LookupBatch,
+        index: u32,
+    ) -> bool {
+        let (snapshot, weight) = (context.snapshot, context.snapshot.orbit_size(index));
+        let last_step = self.last_steps.get((index - self.range.start) as usize).copied();
+        let sleep_set = snapshot.rules.independence.sleep_set(last_step.unwrap_or(UNKNOWN_STEP));
+        expander.select_steps(&sleep_set, weight, &mut self.step_counts, &mut self.steps);
+        let mut is_complete = true;
+        if context.refinement.is_some() || !snapshot.affected.step_properties.is_empty() {
+            is_complete = self.check_steps(context, expander, batch, index, &sleep_set);
+        } else if batch.take_steps(snapshot, expander, index, &self.steps).is_err() {
+            expander.find_missing_updates(snapshot, |missing| self.queries.add_update(missing));
+            is_complete = false;
+        }
+        if !is_complete || self.finding.is_some() {
+            self.uncount_steps(expander, &sleep_set, weight);
+        }
+        is_complete
+    }
+
+    #[cold]
+    fn uncount_steps(&mut self, expander: &Expander, sleep_set: &SleepSet, weight: u64) {
+        expander.select_steps(sleep_set, weight.wrapping_neg(), &mut self.step_counts, &mut self.steps);
+    }
+
+    /// Takes all steps, also those asleep, and checks each of them, up to the first finding. Returns false if there are queries.
+    #[inline(never)]
+    fn check_steps(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        batch: &mut LookupBatch,
+        index: u32,
+        sleep_set: &SleepSet,
+    ) -> bool {
+        let from = context.refinement.map(|refinement| refinement.abstract_state(context.snapshot, expander));
+        let mut is_complete = true;
+        self.steps.clear();
+        expander.for_each_step(|step| self.steps.push(step));
+        for &step in &self.steps {
+            let target = match expander.apply_outcome(context.snapshot, step.outcome) {
+                Ok(target) => target,
+                Err(missing) => {
+                    self.queries.add_update(missing);
+                    is_complete = false;
+                    continue;
+                }
+            };
+            let verdict = steps::check_step(
+                context,
+                expander,
+                from.as_ref(),
+                (step.outcome, target),
+                &mut self.queries,
+            );
+            is_complete &= verdict.is_some();
+            if let (Some(Err(violation)), true) = (verdict, is_complete) {
+                let picks = picks_of(expander, step.tree, step.branch as usize);
+                self.finding = Some(violation.into_finding(context, expander, index, (step.tree, picks)));
+                break;
+            }
+            if is_complete && !sleep_set.contains(step.tree, step.id) {
+                batch.add(context.snapshot, expander, index, step, target);
+            }
+        }
+        is_complete
+    }
+
+    /// Processes the unfinished states, until all are done or there are enough queries.
+    fn process_states(&mut self, context: &Context, expander: &mut Expander, batch: &mut LookupBatch) {
+        // After the first state with a query, the remaining states are scanned for more queries.
+        let mut is_blocked = false;
+        for index in self.next..self.range.end {
+            if context.should_stop(index) {
+                return;
+            }
+            let position = (index - self.range.start) as usize;
+            if self.finished_ahead[position / 64] >> (position % 64) & 1 == 1 {
+                self.next += u32::from(!is_blocked);
+                continue;
+            }
+            expander.move_to(context.snapshot, index);
+            let mut is_done = self.evaluate_properties(context, expander);
+            if is_done && !is_blocked {
+                self.check_state(context, expander, index);
+            }
+            if self.try_defer(index, is_done) {
+                continue;
+            }
+            if is_done && self.finding.is_none() {
+                let exceeds_bound = !expander.exceeded_bounds.is_empty();
+                match self.mode {
+                    _ if context.snapshot.merged.contains(index) => {}
+                    _ if is_blocked && (exceeds_bound || self.mode == BlockMode::Check) => {}
+                    _ if exceeds_bound => self.tally.pruned += context.snapshot.orbit_size(index),
+                    BlockMode::Check => self.tally.at_depth_limit += context.snapshot.orbit_size(index),
+                    BlockMode::Expand | BlockMode::Inspect if is_blocked => {
+                        if !self.try_expand_ahead(context, expander, batch, index) {
+                            self.collect_queries(context, expander);
+                        }
+                    }
+                    BlockMode::Expand | BlockMode::Inspect => {
+                        is_done = self.expand(context, expander, batch, index)
+                    }
+                }
+            }
+            if self.try_defer(index, is_done) {
+                continue;
+            }
+            is_blocked |= !is_done;
+            if is_blocked && self.queries.is_full() {
+                break;
+            }
+            if !is_blocked {
+                self.count_categories(context, expander, index);
+                self.next = index + 1;
+                if self.finding.is_some() {
+                    break;
+                }
+            }
+        }
+    }
+}
+
+/// Returns the picks that lead to one of a tree's outcomes.
+fn picks_of(expander: &Expander, tree: u32, branch: usize) -> Vec<u32> {
+    let mut all_picks = Vec::new();
+    expander.for_each_outcome(tree, |picks, _| all_picks.push(picks.to_vec()));
+    all_picks.swap_remove(branch)
+}
+
+impl Task for Block {
+    const NEEDS_WORDS: bool = false;
+
+    fn advance(&mut self, context: &Context, expander: &mut Expander) {
+        self.step_counts = StepCounts::new(context.snapshot.rules.forest.trees.len());
+        let mut batch = LookupBatch::new(std::mem::take(&mut self.successors));
+        let ran_ahead = self.finished_ahead.iter().any(|&states| states != 0);
+        self.process_states(context, expander, &mut batch);
+        batch.look_up(context.snapshot, expander);
+        self.successors = batch.successors;
+        self.successors.candidates.shrink_to_fit(); // all blocks of a window are in memory at once
+        self.tally.add_steps(&std::mem::take(&mut self.step_counts));
+        if ran_ahead && self.finding.is_some() {
+            self.restart(); // the states after the finding must not be counted
+            self.advance(context, expander);
+        } else if !self.is_pending()
+            && !self.successors.candidates.is_sorted_by_key(|candidate| candidate.parent)
+        {
+            // A state that was tried ahead may have left successors, even if it was not finished.
+            self.successors.candidates.sort_by_key(|candidate| candidate.parent);
+        }
+    }
+
+    fn is_pending(&self) -> bool {
+        self.finding.is_none() && self.next < self.range.end
+    }
+
+    fn has_finding(&self) -> bool {
+        self.finding.is_some()
+    }
+
+    fn take_queries(&mut self) -> Queries {
+        std::mem::take(&mut self.queries)
+    }
+
+    fn restart(&mut self) {
+        let last_steps = std::mem::take(&mut self.last_steps);
+        *self = Block { last_steps, ..Block::new(self.range.clone(), self.mode, self.is_initial) };
+    }
+}

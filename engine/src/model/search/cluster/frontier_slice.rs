@@ -1,0 +1,108 @@
+//! A slice of a BFS level, which a worker expands without access to Python.
+
+use super::archive::SegmentRange;
+use super::messages::SliceResult;
+use crate::model::search::block::{Block, BlockMode, WINDOW_STATES};
+use crate::model::search::new_states::NewStates;
+use crate::model::search::report::Tally;
+use crate::model::search::{SearchError, Session};
+use crate::model::store::Roots;
+
+/// A state with an index into the slice: its own index, or its parent's if it is a successor.
+#[derive(Clone, Copy)]
+pub struct IndexedState {
+    pub root: u64,
+    pub orbit_size: u32,
+    pub index: u32,
+}
+
+pub struct FrontierSlice {
+    pub states: SegmentRange,
+    mode: BlockMode,
+    is_initial: bool,
+    /// The unfinished states; `None` until the slice is unpacked.
+    unfinished: Option<Vec<IndexedState>>,
+    tally: Tally,
+    /// The successors, in canonical order. A few may be duplicates.
+    pub successors: Vec<IndexedState>,
+}
+
+impl FrontierSlice {
+    pub fn new(states: SegmentRange, mode: BlockMode, is_initial: bool) -> FrontierSlice {
+        FrontierSlice {
+            states,
+            mode,
+            is_initial,
+            unfinished: None,
+            tally: Tally::default(),
+            successors: Vec::new(),
+        }
+    }
+
+    /// Returns the slice with its progress discarded. Needed after a change of layout.
+    pub fn restart(self) -> FrontierSlice {
+        FrontierSlice::new(self.states, self.mode, self.is_initial)
+    }
+
+    /// Expands all states for which the known rules suffice.
+    pub fn advance(&mut self, session: &mut Session) -> Result<SliceResult, SearchError> {
+        let pending = match self.unfinished.take() {
+            Some(unfinished) => unfinished,
+            None => {
+                let (roots, orbit_sizes) = self.states.unpack(&mut session.space)?;
+                roots
+                    .into_iter()
+                    .zip(orbit_sizes)
+                    .zip(0..)
+                    .map(|((root, orbit_size), index)| IndexedState { root, orbit_size, index })
+                    .collect()
+            }
+        };
+        let owned = session.space.replace_roots(Roots::default());
+        let deferred = self.expand(session, &pending);
+        session.space.replace_roots(owned);
+        // successors of previously deferred states were appended out of order
+        self.successors.sort_by_key(|state| state.index);
+        let unfinished = self.unfinished.insert(deferred?);
+        Ok(SliceResult {
+            tally: self.tally.clone(),
+            deferred: session.space.pack(unfinished.iter().map(|state| state.root)),
+            numbers: unfinished.iter().map(|state| self.states.first + u64::from(state.index)).collect(),
+        })
+    }
+
+    /// Expands states in an otherwise empty store. Returns the deferred ones.
+    fn expand(
+        &mut self,
+        session: &mut Session,
+        pending: &[IndexedState],
+    ) -> Result<Vec<IndexedState>, SearchError> {
+        let (roots, orbit_sizes): (Vec<u64>, Vec<u32>) =
+            pending.iter().map(|state| (state.root, state.orbit_size)).unzip();
+        session.space.append(&roots, &orbit_sizes);
+        let (mut new_states, mut deferred) = (NewStates::default(), Vec::new());
+        let end = pending.len() as u32;
+        for start in (0..end).step_by(WINDOW_STATES as usize) {
+            let mut blocks =
+                Block::split_window(start..end.min(start + WINDOW_STATES), self.mode, self.is_initial);
+            blocks.iter_mut().for_each(|block| block.deferred = Some(Vec::new()));
+            session.run_round(&mut blocks)?;
+            for block in &blocks {
+                self.tally.add(&block.tally);
+                deferred.extend(block.deferred.iter().flatten().map(|&position| pending[position as usize]));
+            }
+            new_states.collect(&mut session.space, &blocks);
+            session.space.append(&new_states.roots, &new_states.orbit_sizes);
+            for ((&root, &orbit_size), &parent) in
+                new_states.roots.iter().zip(&new_states.orbit_sizes).zip(&new_states.parents)
+            {
+                self.successors.push(IndexedState {
+                    root,
+                    orbit_size,
+                    index: pending[parent as usize].index,
+                });
+            }
+        }
+        Ok(deferred)
+    }
+}

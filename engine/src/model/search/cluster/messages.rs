@@ -1,0 +1,79 @@
+//! The messages between the coordinator and the workers.
+
+use std::ops::Range;
+use std::sync::{Arc, RwLock};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::archive::{EncodedSegment, SegmentRange};
+use crate::model::expand::TreeSet;
+use crate::model::layout::Layout;
+use crate::model::rules::RuleSet;
+use crate::model::search::block::BlockMode;
+use crate::model::search::refinement::PackedRefinement;
+use crate::model::search::report::Tally;
+use crate::model::search::{RandomWalks, SearchError, Session};
+use crate::model::store::PackedStates;
+
+/// A message serialised with postcard.
+pub type Message = Vec<u8>;
+
+pub fn encode(value: &impl Serialize) -> Message {
+    postcard::to_stdvec(value).expect("messages contain only numbers and lists")
+}
+
+pub fn decode<T: DeserializeOwned>(message: &[u8]) -> Result<T, SearchError> {
+    postcard::from_bytes(message).map_err(|error| SearchError::Failure(Box::new(error)))
+}
+
+/// The rules and options that a worker needs.
+#[derive(Serialize, Deserialize)]
+pub struct WorkerSetup<L = Layout> {
+    pub rules: Arc<RwLock<RuleSet>>,
+    pub layout: L,
+    pub refinement: Option<PackedRefinement>,
+    pub reached_goals: TreeSet,
+    pub deadlock: bool,
+}
+
+pub fn encode_setup(session: &Session) -> Message {
+    encode(&WorkerSetup {
+        rules: Arc::clone(&session.space.rules),
+        layout: &session.space.layout,
+        refinement: session.refinement.as_ref().map(|refinement| refinement.pack()),
+        reached_goals: session.reached_goals.clone(),
+        deadlock: session.options.check_deadlock,
+    })
+}
+
+/// A command to a worker.
+#[derive(Serialize, Deserialize)]
+pub enum Command {
+    /// Start on a slice of the frontier, and reply with a `SliceResult`.
+    Begin { states: SegmentRange, mode: BlockMode, is_initial: bool },
+    /// Retry the deferred states of the slice, and reply with a `SliceResult`.
+    Continue,
+    /// Load stored states, so that the next exchange sends them to their new owners.
+    Redistribute(SegmentRange),
+    /// Run some batches of random walks, and reply with a `BatchResult` for each.
+    Walk(RandomWalks, Range<u64>),
+}
+
+/// The progress on a frontier slice.
+#[derive(Serialize, Deserialize)]
+pub struct SliceResult {
+    /// The counts of all states that are not deferred.
+    pub tally: Tally,
+    pub deferred: PackedStates,
+    /// The state numbers of the deferred states.
+    pub numbers: Vec<u64>,
+}
+
+/// The new successors of a frontier slice.
+#[derive(Serialize, Deserialize)]
+pub struct WorkerOutput {
+    pub segments: Vec<EncodedSegment>,
+    /// The memory that the worker's store uses.
+    pub bytes: u64,
+}

@@ -1,0 +1,186 @@
+//! Queries for direct runs, and the choice between them and tracked runs.
+
+use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
+
+use super::session::{SearchError, Session};
+use super::task::Queries;
+use crate::model::expand::DirectRequest;
+use crate::model::rules::{DirectResult, Leaf, StateKey};
+use crate::util::hashing::{FastMap, FxHasher};
+use crate::util::records::Record;
+
+/// The number of runs that Python makes between two polls.
+const RUNS_PER_POLL: usize = 2048;
+
+/// The direct runs to make on one state.
+#[derive(Clone, Default)]
+pub struct DirectQuery {
+    pub state: StateKey,
+    pub trees: Vec<u32>,
+    /// Step properties: the outcome of a step, the tree, and the state after the step.
+    pub steps: Vec<(u32, u32, StateKey)>,
+}
+
+impl DirectQuery {
+    pub fn run_count(&self) -> usize {
+        self.trees.len() + self.steps.len()
+    }
+}
+
+/// Python's choice of how to answer the misses of a round.
+pub struct Plan {
+    /// For each miss, whether to learn its footprint. The other ones must be of direct trees.
+    pub is_tracked: Vec<bool>,
+    /// The trees whose gaps are filled by direct runs from now on.
+    pub direct_trees: Vec<u32>,
+}
+
+/// The direct part of a round's queries.
+#[derive(Default)]
+pub struct DirectQueries {
+    /// One for each state, in order of first request.
+    queries: Vec<DirectQuery>,
+    positions: FastMap<StateKey, usize>,
+    pub run_count: usize,
+    /// The new set of direct trees, if it changes in this round.
+    new_trees: Option<Vec<u32>>,
+}
+
+impl DirectQueries {
+    pub fn is_empty(&self) -> bool {
+        self.queries.is_empty() && self.new_trees.is_none()
+    }
+
+    fn query_for(&mut self, state: StateKey) -> &mut DirectQuery {
+        if self.queries.last().is_some_and(|last| last.state == state) {
+            return self.queries.last_mut().expect("there is a last query");
+        }
+        let position = *self.positions.entry(state.clone()).or_insert(self.queries.len());
+        if position == self.queries.len() {
+            self.queries.push(DirectQuery { state, ..DirectQuery::default() });
+        }
+        &mut self.queries[position]
+    }
+
+    pub fn add(&mut self, tree: u32, request: DirectRequest) {
+        self.run_count += 1;
+        let query = self.query_for(request.state);
+        match request.step {
+            None => query.trees.push(tree),
+            Some((outcome, after)) => query.steps.push((outcome, tree, after)),
+        }
+    }
+
+    /// Appends the queries of a later task.
+    pub fn merge(&mut self, later: DirectQueries) {
+        self.run_count += later.run_count;
+        for mut added in later.queries {
+            let query = self.query_for(added.state);
+            query.trees.append(&mut added.trees);
+            query.steps.append(&mut added.steps);
+        }
+    }
+
+    fn deduplicate(&mut self) {
+        for query in &mut self.queries {
+            query.trees.sort_unstable();
+            query.trees.dedup();
+            query.steps.sort_unstable();
+            query.steps.dedup();
+        }
+    }
+
+    pub fn serialize(&mut self, record: &mut Record) {
+        let mut changes_trees = self.new_trees.is_some();
+        record.serialize_number(&mut changes_trees);
+        if changes_trees {
+            record.serialize_numbers(self.new_trees.get_or_insert_default());
+        }
+        record.serialize_list(&mut self.queries, |query, record| {
+            serialize_state(&mut query.state, record);
+            record.serialize_numbers(&mut query.trees);
+            record.serialize_list(&mut query.steps, |(outcome, tree, after), record| {
+                record.serialize_number(outcome);
+                record.serialize_number(tree);
+                serialize_state(after, record);
+            });
+        });
+    }
+}
+
+fn serialize_state(state: &mut StateKey, record: &mut Record) {
+    let mut bytes = state.0.to_vec();
+    record.serialize_bytes(&mut bytes);
+    if record.is_reading() {
+        *state = StateKey(bytes.into());
+    }
+}
+
+impl Session<'_> {
+    /// Has Python choose the direct trees, and drops the misses that it leaves to direct runs.
+    ///
+    /// The choice becomes part of the queries, so that a journal is replayed without choosing again.
+    pub(super) fn plan(&mut self, queries: &mut Queries) -> Result<(), SearchError> {
+        let missed: Vec<u32> = queries.misses.iter().map(|miss| miss.tree).collect();
+        let Some(mut plan) = self.host.plan(self.window_end, missed)? else { return Ok(()) };
+        let mut is_tracked = plan.is_tracked.into_iter();
+        queries.misses.retain(|_| is_tracked.next() != Some(false));
+        plan.direct_trees.sort_unstable();
+        let is_new = plan.direct_trees != self.space.read_rules().direct.trees;
+        queries.direct.new_trees = is_new.then_some(plan.direct_trees);
+        Ok(())
+    }
+
+    /// Has Python make the direct runs, and stores their results.
+    pub(super) fn answer_direct(&mut self, direct: &mut DirectQueries) -> Result<(), SearchError> {
+        if let Some(trees) = &direct.new_trees {
+            self.space.rules.write().expect("rules are not poisoned").set_direct_trees(trees);
+        }
+        direct.deduplicate();
+        let mut rest = direct.queries.as_slice();
+        while !rest.is_empty() {
+            let mut runs = 0;
+            let is_last = |query: &DirectQuery| {
+                runs += query.run_count();
+                runs >= RUNS_PER_POLL
+            };
+            let (batch, later) =
+                rest.split_at(rest.iter().position(is_last).map_or(rest.len(), |last| last + 1));
+            let results = self.host.run_directly(batch)?;
+            self.store_direct_results(batch, &results).map_err(|error| SearchError::Failure(error.into()))?;
+            self.poll()?;
+            rest = later;
+        }
+        Ok(())
+    }
+
+    /// Stores the results of each query, and records one digest for each tree.
+    fn store_direct_results(
+        &self,
+        batch: &[DirectQuery],
+        results: &[Vec<DirectResult>],
+    ) -> Result<(), String> {
+        let mut rules = self.space.rules.write().expect("rules are not poisoned");
+        let mut hashers: BTreeMap<u32, FxHasher> = BTreeMap::new();
+        for (query, results) in batch.iter().zip(results) {
+            for result in results {
+                if matches!(result.leaf, Leaf::Outcome(_)) {
+                    rules.check_leaf(result.tree, result.leaf)?;
+                    rules.mark_used(result.tree, result.leaf);
+                }
+                if rules.digests.is_some() {
+                    let outcome = rules.outcome_of(result.tree, result.leaf);
+                    (&result.picks, result.leaf, outcome).hash(hashers.entry(result.tree).or_default());
+                }
+            }
+            if !results.is_empty() {
+                rules.direct.add(&query.state, results);
+            }
+        }
+        if let Some(digests) = &mut rules.digests {
+            digests.extend(hashers.into_iter().map(|(tree, hasher)| (tree, hasher.finish())));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,198 @@
+//! The checkpoint journal, from which another process can resume a search.
+//!
+//! It records the queries to Python, not the replies. A resumed search repeats the same queries in the same
+//! order, and so assigns the same numbers to the same values. Digests of the replies detect a changed model.
+
+use std::error::Error;
+use std::fmt;
+use std::io;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::direct::DirectQueries;
+use super::new_states::NewStates;
+use super::session::SearchError;
+use super::space::StateSpace;
+use crate::model::layout::Grouping;
+use crate::model::rules::RuleDigest;
+use crate::util::records::{Record, RecordReader, RecordWriter};
+
+/// The type of a journal record.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RecordKind {
+    /// Queries to Python, digests of the replies, and then the queries for direct runs, if there are any.
+    Queries,
+    /// Additions to the store.
+    States,
+    /// Flags for the newest states that turned out to be duplicates.
+    Duplicates,
+    /// The progress of the search. Records after the last checkpoint are discarded on resume.
+    Checkpoint,
+    /// A new assignment of slots to leaves. Checkpoints of version 1 have none.
+    Grouping,
+}
+
+impl RecordKind {
+    /// Builds a record of this type; `fill` writes its content.
+    pub fn build_record(self, fill: impl FnOnce(&mut Record)) -> Record {
+        let mut record = Record::default();
+        record.serialize_number(&mut (self as u32));
+        fill(&mut record);
+        record
+    }
+
+    fn read(record: &mut Record) -> RecordKind {
+        let mut kind = 0_u32;
+        record.serialize_number(&mut kind);
+        [
+            RecordKind::Queries,
+            RecordKind::States,
+            RecordKind::Duplicates,
+            RecordKind::Checkpoint,
+            RecordKind::Grouping,
+        ][kind as usize]
+    }
+}
+
+/// A journal that is open for appending.
+pub struct Journal {
+    records: RecordWriter,
+    /// The records of an earlier process that have not been replayed yet.
+    replay: Option<RecordReader>,
+    /// The number of keys of each store table that have been written.
+    written: Vec<usize>,
+    interval: Duration,
+    last_checkpoint: Instant,
+}
+
+impl Journal {
+    /// Resumes the journal at `path`, or creates one. `interval` is the time between checkpoints.
+    pub fn open(path: &Path, interval: Duration) -> io::Result<Journal> {
+        let (records, replay) = if path.exists() {
+            let (records, reader) =
+                RecordWriter::resume(path, |record| RecordKind::read(record) == RecordKind::Checkpoint)?;
+            (records, Some(reader))
+        } else {
+            (RecordWriter::create(path)?, None)
+        };
+        Ok(Journal { records, replay, written: Vec::new(), interval, last_checkpoint: Instant::now() })
+    }
+
+    /// Returns the next record of an earlier process.
+    pub fn next_replay_record(&mut self) -> io::Result<Option<(RecordKind, Record)>> {
+        let Some(reader) = &mut self.replay else { return Ok(None) };
+        Ok(reader.next()?.map(|mut record| (RecordKind::read(&mut record), record)))
+    }
+
+    /// Writes queries with the digests of their replies. The replies may have changed the layout.
+    pub fn write_queries(
+        &mut self,
+        mut queries: Record,
+        mut digests: Vec<RuleDigest>,
+        direct: &mut DirectQueries,
+        space: &StateSpace,
+    ) -> io::Result<()> {
+        serialize_digests(&mut digests, &mut queries);
+        if !direct.is_empty() {
+            direct.serialize(&mut queries);
+        }
+        self.mark_written(space);
+        self.records.write(&queries)
+    }
+
+    /// Writes the states that were just added to the store.
+    pub fn write_states(&mut self, space: &mut StateSpace, new_states: &mut NewStates) -> io::Result<()> {
+        let written = std::mem::take(&mut self.written);
+        let record = RecordKind::States.build_record(|record| {
+            space.serialize(&written, new_states, record);
+        });
+        self.mark_written(space);
+        self.records.write(&record)
+    }
+
+    /// Writes which states were removed as duplicates.
+    pub fn write_duplicates(
+        &mut self,
+        mut first: usize,
+        mut duplicates: Vec<bool>,
+        space: &StateSpace,
+    ) -> io::Result<()> {
+        // Update only the count of roots: tree nodes of the next states may be interned but not written yet.
+        self.written.iter_mut().last().into_iter().for_each(|states| *states = space.store.len());
+        self.records.write(
+            &RecordKind::Duplicates
+                .build_record(|record| serialize_duplicates(&mut first, &mut duplicates, record)),
+        )
+    }
+
+    /// Writes the grouping with which the states were just re-encoded.
+    pub fn write_grouping(&mut self, mut grouping: Grouping, space: &StateSpace) -> io::Result<()> {
+        self.mark_written(space);
+        self.records.write(&RecordKind::Grouping.build_record(|record| grouping.serialize(record)))
+    }
+
+    pub fn write(&mut self, record: &Record) -> io::Result<()> {
+        self.records.write(record)
+    }
+
+    /// Treats the current contents of the store as written. A replay must be able to reproduce them.
+    pub fn mark_written(&mut self, space: &StateSpace) {
+        self.written = space.store.sizes();
+    }
+
+    /// Returns whether it is time for a checkpoint.
+    pub fn is_checkpoint_due(&self) -> bool {
+        self.last_checkpoint.elapsed() >= self.interval
+    }
+
+    /// Writes a checkpoint, and blocks until it is on disk.
+    pub fn write_checkpoint(&mut self, checkpoint: &Record) -> io::Result<()> {
+        self.records.write(checkpoint)?;
+        self.records.sync()?;
+        self.last_checkpoint = Instant::now();
+        Ok(())
+    }
+}
+
+/// Writes or reads the duplicate flags of the states from number `first` on.
+pub fn serialize_duplicates(first: &mut usize, duplicates: &mut Vec<bool>, record: &mut Record) {
+    record.serialize_number(first);
+    record.serialize_list(duplicates, |is_duplicate, record| record.serialize_number(is_duplicate));
+}
+
+/// Writes or reads the digests of replies.
+pub fn serialize_digests(digests: &mut Vec<RuleDigest>, record: &mut Record) {
+    record.serialize_list(digests, |(tree, digest), record| {
+        record.serialize_number(tree);
+        record.serialize_number(digest);
+    });
+}
+
+/// The model behaves differently than when the search began.
+#[derive(Default, Debug)]
+pub struct ModelChanged {
+    /// The tree whose behaviour differs, if known.
+    pub tree: Option<u32>,
+    /// The text of the exception that the model raised; empty if there was none.
+    pub error_text: String,
+}
+
+impl fmt::Display for ModelChanged {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        write!(out, "the model has changed {}", self.error_text)
+    }
+}
+
+impl Error for ModelChanged {}
+
+impl From<ModelChanged> for SearchError {
+    fn from(changed: ModelChanged) -> SearchError {
+        SearchError::Failure(Box::new(changed))
+    }
+}
+
+impl From<io::Error> for SearchError {
+    fn from(error: io::Error) -> SearchError {
+        SearchError::Failure(Box::new(error))
+    }
+}

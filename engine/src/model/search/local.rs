@@ -1,0 +1,245 @@
+//! The single-machine backend of breadth-first search: all states are in one store, in memory or on disk.
+//!
+//! The new states of a window are stored in canonical order (parent, step) before the next window begins.
+//! State numbers, counts and the first finding are therefore those of a sequential search, for any number of
+//! threads.
+
+use std::ops::Range;
+
+use super::block::{BLOCK_STATES, Block, BlockMode};
+use super::breadth_first::StateBackend;
+use super::journal::{RecordKind, serialize_duplicates};
+use super::last_steps::LastSteps;
+use super::levels::Levels;
+use super::new_states::NewStates;
+use super::regrouping::RegroupingSchedule;
+use super::report::Termination;
+use super::session::{SearchError, Session};
+use super::space::StateSpace;
+use crate::model::layout::Grouping;
+use crate::model::store::{MAX_STATES, Parents};
+use crate::util::budget::StopReason;
+use crate::util::records::Record;
+
+#[derive(Default)]
+pub struct LocalBackend {
+    parents: Parents,
+    new_states: NewStates,
+    last_steps: LastSteps,
+    regrouping: RegroupingSchedule,
+}
+
+impl StateBackend for LocalBackend {
+    fn begin(&mut self, session: &mut Session) -> Result<(), SearchError> {
+        (0..session.space.store.len()).for_each(|_| self.parents.push(None));
+        let threads = session.thread_count();
+        session.space.store.roots_mut().set_thread_count(threads);
+        Ok(())
+    }
+
+    fn replay_record(
+        &mut self,
+        session: &mut Session,
+        kind: RecordKind,
+        record: &mut Record,
+    ) -> Result<(), SearchError> {
+        if kind == RecordKind::Duplicates {
+            let (mut deduplicated, mut duplicates) = (0, Vec::new());
+            serialize_duplicates(&mut deduplicated, &mut duplicates, record);
+            self.remove_duplicates(session, deduplicated, &duplicates);
+            return Ok(());
+        }
+        if kind == RecordKind::Grouping {
+            let mut grouping = Grouping::default();
+            grouping.serialize(record);
+            session.space.regroup(&grouping);
+            return Ok(());
+        }
+        let sizes = session.space.store.sizes();
+        session.space.serialize(&sizes, &mut self.new_states, record);
+        self.record_parents();
+        self.spill_replayed_states(session)
+    }
+
+    fn advance(
+        &mut self,
+        session: &mut Session,
+        levels: &mut Levels,
+        mode: BlockMode,
+    ) -> Result<(), SearchError> {
+        if mode == BlockMode::Expand {
+            self.improve_layout(session);
+        }
+        let window = levels.window(levels.checked);
+        session.window_end = window.end;
+        if session.host.has_view() {
+            merge_states(session, window.end as u32)?;
+        }
+        let mut blocks =
+            Block::split_window(window.start as u32..window.end as u32, mode, levels.is_initial());
+        for block in &mut blocks {
+            block.last_steps = self.last_steps.get(block.range.clone());
+        }
+        levels.run_blocks(session, &mut blocks, u64::from)?;
+        let should_store = mode == BlockMode::Expand && blocks.iter().all(|block| block.finding.is_none());
+        let is_full = should_store && self.collect_new_states(session, levels, &blocks)?;
+        levels.merge_blocks(session, &mut blocks, u64::from, window.end);
+        if should_store {
+            levels.expanded = levels.checked;
+            self.record_last_steps(session, levels);
+            session.space.append(&self.new_states.roots, &self.new_states.orbit_sizes);
+            self.record_parents();
+            session.write_journal(|journal, space| journal.write_states(space, &mut self.new_states));
+        }
+        if is_full { Err(SearchError::Stop(Termination::States)) } else { Ok(()) }
+    }
+
+    /// Removes the states that were stored as new but are already on disk.
+    fn deduplicate(&mut self, session: &mut Session) -> Result<(), SearchError> {
+        let roots = session.space.store.roots();
+        let deduplicated = roots.deduplicated();
+        if deduplicated < roots.len() {
+            let duplicates = roots.find_duplicates()?;
+            self.remove_duplicates(session, deduplicated, &duplicates);
+            session.write_journal(|journal, space| journal.write_duplicates(deduplicated, duplicates, space));
+        }
+        Ok(())
+    }
+
+    fn load_into_memory(&self, session: &mut Session) -> Result<(), SearchError> {
+        if !session.has_room_for(session.space.store.roots().archived()) {
+            return Err(StopReason::Memory.into());
+        }
+        Ok(session.space.store.roots_mut().load_into_memory()?)
+    }
+
+    fn len(&self, space: &StateSpace) -> u64 {
+        space.store.len() as u64
+    }
+
+    fn count_represented(&self, space: &StateSpace, states: Range<u64>) -> u64 {
+        space.count_represented(states.start as usize..states.end as usize)
+    }
+
+    fn bytes(&self, space: &StateSpace) -> u64 {
+        (space.store.bytes() + self.parents.bytes() + self.last_steps.bytes()) as u64
+    }
+
+    fn values(&self, space: &StateSpace, state: u64) -> Vec<u32> {
+        space.values(state as u32)
+    }
+
+    fn parent(&self, state: u64) -> Option<u64> {
+        self.parents.parent(state as u32).map(u64::from)
+    }
+}
+
+/// Finds the merged ones among the states before number `end`, in the order of their numbers.
+fn merge_states(session: &mut Session, end: u32) -> Result<(), SearchError> {
+    for first in (session.space.merged.classified..end).step_by(BLOCK_STATES as usize) {
+        let states = first..end.min(first.saturating_add(BLOCK_STATES));
+        let values = states.clone().map(|state| session.space.values(state)).collect();
+        let pairs = session.host.merge(first, values)?;
+        session.space.merged.extend(pairs, states.end);
+        session.poll()?;
+    }
+    // Reading a set can allocate slots.
+    if session.sync() {
+        session.reset_expanders();
+    }
+    Ok(())
+}
+
+impl LocalBackend {
+    fn improve_layout(&mut self, session: &mut Session) {
+        let Some(grouping) = self.regrouping.propose(&session.space) else { return };
+        if session.has_room_for(session.space.store.len()) {
+            session.space.regroup(&grouping);
+            session.reset_expanders();
+            session.write_journal(|journal, space| journal.write_grouping(grouping, space));
+        }
+    }
+
+    /// Collects the new states of the blocks in canonical order. Returns true if the state limit cut some
+    /// off.
+    fn collect_new_states(
+        &mut self,
+        session: &mut Session,
+        levels: &mut Levels,
+        blocks: &[Block],
+    ) -> Result<bool, SearchError> {
+        self.new_states.collect(&mut session.space, blocks);
+        let count = self.new_states.roots.len();
+        self.make_room(session, count, levels.checked as usize)?;
+        let max_states = session.options.max_states.unwrap_or(MAX_STATES).min(MAX_STATES);
+        if (session.space.store.len() + count) as u64 > max_states {
+            self.deduplicate(session)?;
+        }
+        let capacity = max_states.saturating_sub(session.space.store.len() as u64);
+        if count as u64 > capacity {
+            // A resumed search may have a higher limit, and must redo this window.
+            levels.write_checkpoint(session);
+        }
+        Ok(self.new_states.truncate(capacity))
+    }
+
+    /// Spills states to disk until `count` more fit in memory, starting with the expanded ones.
+    fn make_room(&mut self, session: &mut Session, count: usize, expanded: usize) -> Result<(), SearchError> {
+        if session.has_room_for(count) {
+            return Ok(());
+        }
+        let roots = session.space.store.roots();
+        let archived = roots.archived();
+        if !roots.can_spill() {
+            return Err(StopReason::Memory.into());
+        }
+        if expanded > archived + (roots.len() - archived) / 8 {
+            session.space.store.roots_mut().spill(expanded)?;
+        }
+        if !session.has_room_for(count) {
+            self.deduplicate(session)?;
+            let total = session.space.store.len();
+            session.space.store.roots_mut().spill(total)?;
+        }
+        if session.has_room_for(count) { Ok(()) } else { Err(StopReason::Memory.into()) }
+    }
+
+    /// Spills replayed states to disk if memory is short.
+    fn spill_replayed_states(&self, session: &mut Session) -> Result<(), SearchError> {
+        let roots = session.space.store.roots();
+        let is_worthwhile = roots.deduplicated() > roots.archived() + (roots.len() - roots.archived()) / 8;
+        if roots.can_spill() && is_worthwhile && !session.has_room_for(0) {
+            let deduplicated = roots.deduplicated();
+            session.space.store.roots_mut().spill(deduplicated)?;
+        }
+        Ok(())
+    }
+
+    fn remove_duplicates(&mut self, session: &mut Session, deduplicated: usize, duplicates: &[bool]) {
+        session.space.remove_duplicates(deduplicated, duplicates);
+        if duplicates.contains(&true) {
+            self.parents.remove_duplicates(deduplicated as u32, duplicates);
+        }
+    }
+
+    /// Records the last steps of the new states, if sleep sets apply to them. They do not with symmetry
+    /// reduction, which permutes the steps, with a view, which leaves states unexpanded, or on disk, where
+    /// states are renumbered.
+    fn record_last_steps(&mut self, session: &Session, levels: &Levels) {
+        let store = &session.space.store;
+        self.last_steps.discard_before(levels.checked as usize);
+        if store.roots().archived() > 0 {
+            self.last_steps = LastSteps::default();
+        } else if session.options.max_depth.is_none_or(|max_depth| (levels.ends.len() as u64) < max_depth)
+            && session.space.read_rules().symmetry.is_none()
+            && !session.host.has_view()
+        {
+            self.last_steps.extend(store.len(), &self.new_states.last_steps);
+        }
+    }
+
+    /// Records the parents of the new states.
+    fn record_parents(&mut self) {
+        self.new_states.parents.iter().for_each(|&parent| self.parents.push(Some(parent)));
+    }
+}

@@ -1,0 +1,231 @@
+//! Batched lookups of successors in the store.
+//!
+//! A lookup misses the CPU cache twice: in the index, and at the key. Each stage here prefetches for a whole
+//! batch what the next stage reads. Stages select successors by bit masks: branches would be mispredicted.
+
+use crate::model::expand::{
+    Expander, MissingUpdate, Snapshot, Step, Successor, Target, edit_few_words, members,
+};
+use crate::model::rules::StepId;
+use crate::model::store::{Key, LeafKey, NEW_NODE, hash, pair, unpair};
+
+/// The number of lookups that are batched to hide memory latency.
+pub const LOOKUP_BATCH: usize = u64::BITS as usize;
+
+/// A successor that is not among the states in memory.
+#[derive(Clone, Copy, Default)]
+pub struct Candidate {
+    /// The root, or with `has_new_nodes` an offset in `Successors::new_nodes`.
+    pub root: u64,
+    pub parent: u32,
+    /// The orbit size; 1 without symmetry reduction.
+    pub orbit_size: u32,
+    pub step: StepId,
+    pub has_new_nodes: bool,
+}
+
+/// The successors of a block's states.
+#[derive(Default)]
+pub struct Successors {
+    pub candidates: Vec<Candidate>,
+    /// The tree nodes of candidates that are not interned; see `Store::describe_new_nodes`.
+    pub new_nodes: Vec<u64>,
+}
+
+/// Successors that have not been looked up yet.
+pub struct LookupBatch {
+    pub successors: Successors,
+    len: usize,
+    waiting: [Candidate; LOOKUP_BATCH],
+    /// The positions of those with new nodes.
+    with_new_nodes: u64,
+    /// If states have two leaves: the keys of both, and for each the positions at which it differs from the
+    /// parent's. Until they are looked up, a successor has its parent's root.
+    leaves: [[LeafKey; 2]; LOOKUP_BATCH],
+    changed_leaves: [u64; 2],
+}
+
+impl LookupBatch {
+    pub fn new(successors: Successors) -> LookupBatch {
+        LookupBatch {
+            successors,
+            len: 0,
+            waiting: [Candidate::default(); LOOKUP_BATCH],
+            with_new_nodes: 0,
+            leaves: [Default::default(); LOOKUP_BATCH],
+            changed_leaves: [0; 2],
+        }
+    }
+
+    /// Adds the successors of the expander's state, which has the number `parent`, up to the first error.
+    #[inline]
+    pub fn take_steps(
+        &mut self,
+        snapshot: &Snapshot,
+        expander: &mut Expander,
+        parent: u32,
+        steps: &[Step],
+    ) -> Result<(), MissingUpdate> {
+        for &step in steps {
+            self.take_step(snapshot, expander, parent, step)?;
+        }
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn take_step(
+        &mut self,
+        snapshot: &Snapshot,
+        expander: &mut Expander,
+        parent: u32,
+        step: Step,
+    ) -> Result<(), MissingUpdate> {
+        let root = match *expander.words() {
+            [before] if !snapshot.needs_words => {
+                let [after] = edit_few_words(snapshot, step.outcome, [before])?;
+                if after == before {
+                    return Ok(());
+                }
+                after
+            }
+            [a, b, c, d] if !snapshot.needs_words => {
+                let after = edit_few_words(snapshot, step.outcome, [a, b, c, d])?;
+                let changes = [(a ^ after[0]) | (b ^ after[1]), (c ^ after[2]) | (d ^ after[3])];
+                if changes[0] | changes[1] == 0 {
+                    return Ok(());
+                }
+                self.leaves[self.len] = [[after[0], after[1]], [after[2], after[3]]];
+                for (positions, changes) in self.changed_leaves.iter_mut().zip(changes) {
+                    *positions |= u64::from(changes != 0) << self.len;
+                }
+                expander.tree_root()
+            }
+            _ => {
+                let target = expander.apply_outcome(snapshot, step.outcome)?;
+                self.add(snapshot, expander, parent, step, target);
+                return Ok(());
+            }
+        };
+        self.push(
+            snapshot,
+            expander,
+            Candidate { root, parent, orbit_size: 1, step: step.id, has_new_nodes: false },
+        );
+        Ok(())
+    }
+
+    /// Adds the successor that the expander has just computed.
+    pub fn add(
+        &mut self,
+        snapshot: &Snapshot,
+        expander: &mut Expander,
+        parent: u32,
+        step: Step,
+        target: Target,
+    ) {
+        if target == Target::Same {
+            return;
+        }
+        let (target, orbit_size) = expander.canonicalize(snapshot, target);
+        let root = match target {
+            Target::Root(root) => root,
+            Target::New => {
+                let Successor { words, ids, .. } = expander.successor();
+                self.describe_new_nodes(snapshot, self.len, words, ids)
+            }
+            Target::Same => return,
+        };
+        let has_new_nodes = target == Target::New;
+        self.push(snapshot, expander, Candidate { root, parent, orbit_size, step: step.id, has_new_nodes });
+    }
+
+    /// Returns the offset of the description.
+    fn describe_new_nodes(
+        &mut self,
+        snapshot: &Snapshot,
+        position: usize,
+        words: &[u64],
+        ids: &[u32],
+    ) -> u64 {
+        let offset = self.successors.new_nodes.len();
+        snapshot.store.describe_new_nodes(1, words, ids, &mut self.successors.new_nodes);
+        self.with_new_nodes |= 1 << position;
+        offset as u64
+    }
+
+    #[inline(always)]
+    fn push(&mut self, snapshot: &Snapshot, expander: &mut Expander, candidate: Candidate) {
+        self.waiting[self.len] = candidate;
+        self.len += 1;
+        if self.len == LOOKUP_BATCH {
+            self.look_up(snapshot, expander);
+        }
+    }
+
+    /// Looks up the waiting successors. Those that are not in memory become candidates.
+    #[inline(never)]
+    pub fn look_up(&mut self, snapshot: &Snapshot, expander: &mut Expander) {
+        if self.changed_leaves != [0; 2] {
+            self.look_up_leaves(snapshot);
+        }
+        let all = u64::MAX.checked_shr((LOOKUP_BATCH - std::mem::take(&mut self.len)) as u32).unwrap_or(0);
+        let mut unstored = std::mem::take(&mut self.with_new_nodes);
+        let (roots, mut hashes, mut unseen) = (snapshot.store.roots(), [0; LOOKUP_BATCH], 0);
+        for position in positions(all & !unstored) {
+            let root = self.waiting[position].root;
+            hashes[position] = hash(root);
+            roots.prefetch_index(hashes[position]);
+            unseen |= u64::from(!expander.recent_roots.test_and_insert(root, hashes[position])) << position;
+        }
+        let mut uncertain = 0;
+        for position in positions(unseen) {
+            uncertain |= u64::from(roots.prefetch_key(hashes[position])) << position;
+        }
+        unstored |= unseen;
+        for position in positions(uncertain) {
+            unstored ^= u64::from(roots.is_recent(self.waiting[position].root, hashes[position])) << position;
+        }
+        self.successors.candidates.extend(positions(unstored).map(|position| self.waiting[position]));
+    }
+
+    /// Completes the roots of successors with two leaves.
+    fn look_up_leaves(&mut self, snapshot: &Snapshot) {
+        let (changed, mut hashes, mut missing) =
+            (std::mem::take(&mut self.changed_leaves), [[0; LOOKUP_BATCH]; 2], 0);
+        let tables = [0, 1].map(|side| snapshot.store.leaf_table(side));
+        for side in 0..2 {
+            for position in positions(changed[side]) {
+                hashes[side][position] = self.leaves[position][side].hash();
+                tables[side].prefetch_index(hashes[side][position]);
+            }
+        }
+        let mut guesses = [[0; LOOKUP_BATCH]; 2];
+        for side in 0..2 {
+            for position in positions(changed[side]) {
+                guesses[side][position] = tables[side].prefetch_guess(hashes[side][position]);
+            }
+        }
+        for side in 0..2 {
+            for position in positions(changed[side]) {
+                let (key, mut id) = (self.leaves[position][side], guesses[side][position]);
+                if tables[side].keys().get(id as usize) != Some(&key) {
+                    id = tables[side].find_hashed(key, hashes[side][position]).unwrap_or(NEW_NODE);
+                    missing |= u64::from(id == NEW_NODE) << position;
+                }
+                let (left, right) = unpair(self.waiting[position].root);
+                self.waiting[position].root = if side == 0 { pair(id, right) } else { pair(left, id) };
+            }
+        }
+        for position in positions(missing) {
+            let (leaves, (left, right)) = (self.leaves[position], unpair(self.waiting[position].root));
+            let root =
+                self.describe_new_nodes(snapshot, position, leaves.as_flattened(), &[0, 0, left, right]);
+            self.waiting[position] = Candidate { root, has_new_nodes: true, ..self.waiting[position] };
+        }
+    }
+}
+
+#[inline]
+fn positions(mask: u64) -> impl Iterator<Item = usize> {
+    members(0, mask).map(|position| position as usize % LOOKUP_BATCH)
+}

@@ -1,0 +1,89 @@
+//! The new states of one window, deduplicated and in canonical order.
+//!
+//! The store does not change during a window, so no candidate is among the states in memory, but two blocks
+//! may have generated the same one. A hash table sized for the window detects that, and fits in the CPU
+//! cache.
+
+use std::cell::Cell;
+
+use super::block::Block;
+use super::lookups::Candidate;
+use super::space::StateSpace;
+use crate::model::rules::StepId;
+use crate::model::store::hash;
+use crate::util::records::Record;
+
+/// Buffers that are reused for every window.
+#[derive(Default)]
+pub struct NewStates {
+    pub roots: Vec<u64>,
+    /// For each root, the state from which it was first reached.
+    pub parents: Vec<u32>,
+    /// For each root, its orbit size.
+    pub orbit_sizes: Vec<u32>,
+    /// For each root, the step by which it was first reached.
+    pub last_steps: Vec<StepId>,
+    /// Open addressing; an entry is one more than the position of a root.
+    table: Vec<u32>,
+}
+
+impl NewStates {
+    pub fn collect(&mut self, space: &mut StateSpace, blocks: &[Block]) {
+        let candidates: usize = blocks.iter().map(|block| block.successors.candidates.len()).sum();
+        self.roots.clear();
+        self.parents.clear();
+        self.orbit_sizes.clear();
+        self.last_steps.clear();
+        self.table.clear();
+        self.table.resize((2 * candidates).next_power_of_two(), 0);
+        for successors in blocks.iter().map(|block| &block.successors) {
+            for candidate in &successors.candidates {
+                let mut root = candidate.root;
+                if candidate.has_new_nodes {
+                    root = space.store.intern_new_nodes(1, &mut &successors.new_nodes[root as usize..]);
+                }
+                self.add(root, candidate);
+            }
+        }
+    }
+
+    #[inline]
+    fn add(&mut self, root: u64, candidate: &Candidate) {
+        let mask = self.table.len() - 1;
+        let mut position = hash(root) as usize & mask;
+        while self.table[position] != 0 {
+            if self.roots[self.table[position] as usize - 1] == root {
+                return;
+            }
+            position = (position + 1) & mask;
+        }
+        self.roots.push(root);
+        self.parents.push(candidate.parent);
+        self.orbit_sizes.push(candidate.orbit_size);
+        self.last_steps.push(candidate.step);
+        self.table[position] = self.roots.len() as u32;
+    }
+
+    /// Writes the parents to a record, or reads them from one.
+    pub fn serialize_parents(&mut self, record: &mut Record) {
+        let last = Cell::new(0_u32); // parents never decrease, so most deltas take one byte
+        record.serialize_list(&mut self.parents, |parent, record| {
+            let mut delta = parent.wrapping_sub(last.get());
+            record.serialize_number(&mut delta);
+            *parent = last.get().wrapping_add(delta);
+            last.set(*parent);
+        });
+    }
+
+    /// Keeps the first `max_len` states. Returns whether any were dropped.
+    pub fn truncate(&mut self, max_len: u64) -> bool {
+        let too_many = self.roots.len() as u64 > max_len;
+        if too_many {
+            self.roots.truncate(max_len as usize);
+            self.parents.truncate(max_len as usize);
+            self.last_steps.truncate(max_len as usize);
+            self.orbit_sizes.truncate(max_len as usize);
+        }
+        too_many
+    }
+}

@@ -1,0 +1,179 @@
+//! The choice of a layout whose leaves are shared by many states.
+//!
+//! The first layout is chosen before anything is known about the states, and one of its leaves often has
+//! nearly as many values as there are states. As the search grows, the slots are therefore put in an order,
+//! and cut into two halves where a sample of the states has the fewest distinct halves.
+
+use super::space::StateSpace;
+use crate::model::layout::{Field, Grouping, Layout, NO_LEAF};
+use crate::model::rules::RuleSet;
+use crate::model::store::hash;
+
+/// The number of states at the first attempt, and the factor from one attempt to the next.
+const FIRST_ATTEMPT: usize = 1 << 15;
+const ATTEMPT_FACTOR: usize = 4;
+/// Larger searches keep their layout: re-encoding cannot be interrupted.
+const MAX_STATES: usize = 1 << 24;
+const MAX_WORDS: usize = 32;
+const SAMPLE_STATES: usize = 1 << 13;
+/// The most cuts that are tried in one order, and the most footprints that determine an order.
+const MAX_CUTS: usize = 96;
+const MAX_FOOTPRINTS: usize = 1 << 12;
+/// The bits of a leaf that are filled, if there are more than two leaves. The rest is for later slots.
+const FILLED_BITS: u32 = 96;
+
+const NEARLY_FULL_BITS: u32 = 56;
+
+/// Decides when to look for a better layout.
+#[derive(Default)]
+pub struct RegroupingSchedule {
+    /// The number of stored and of re-encoded states at the last attempt.
+    last_attempt: (usize, usize),
+}
+
+impl RegroupingSchedule {
+    /// Returns a better grouping, if an attempt is due and finds one.
+    pub fn propose(&mut self, space: &StateSpace) -> Option<Grouping> {
+        let (states, layout) = (space.store.len(), &space.layout);
+        if !(FIRST_ATTEMPT..MAX_STATES).contains(&states) || layout.words > MAX_WORDS {
+            return None;
+        }
+        let reencoded = space.reencoded_states - self.last_attempt.1;
+        let is_due = if layout.is_flat() {
+            // Nothing beats one word, unless it is nearly full and its slots keep outgrowing it.
+            layout.used_bits() > NEARLY_FULL_BITS && reencoded > states
+        } else {
+            let has_many_nodes = space.store.sizes().iter().sum::<usize>() > states + states / 16;
+            (has_many_nodes || layout.leaf_count() > 2)
+                && (states >= ATTEMPT_FACTOR * self.last_attempt.0 || reencoded > 0 && !layout.is_grouped())
+        };
+        if !is_due || space.store.roots().archived() > 0 {
+            return None;
+        }
+        self.last_attempt = (states, space.reencoded_states);
+        find_grouping(space)
+    }
+}
+
+fn find_grouping(space: &StateSpace) -> Option<Grouping> {
+    let (rules, layout, sample) = (space.read_rules(), &space.layout, Sample::new(space));
+    let by_number: Vec<u32> =
+        (0..).zip(&layout.fields).filter(|(_, field)| field.mask != 0).map(|(slot, _)| slot).collect();
+    let candidates = [order_by_adjacency(&rules, &by_number), by_number].into_iter().filter_map(|order| {
+        let (left, right) = order.split_at(sample.find_best_cut(&order)?);
+        let grouping = fill_leaves(&rules, layout, [left, right]);
+        layout.regroup(&rules, &grouping)?;
+        Some((sample.count_nodes(&grouping), grouping))
+    });
+    let (nodes, grouping) = candidates.min_by_key(|(nodes, _)| *nodes)?;
+    (layout.is_flat() || 4 * nodes < 3 * sample.count_nodes(&layout.grouping())).then_some(grouping)
+}
+
+/// Orders slots so that those of one footprint are close: the next slot is the one with the largest share of
+/// its neighbours among those before it.
+fn order_by_adjacency(rules: &RuleSet, slots: &[u32]) -> Vec<u32> {
+    let footprints = rules.dependencies();
+    let mut incident: Vec<Vec<&[u32]>> = vec![Vec::new(); rules.slots.len()];
+    for (_, members) in footprints.iter().step_by(footprints.len() / MAX_FOOTPRINTS + 1) {
+        members.iter().for_each(|&slot| incident[slot as usize].push(members));
+    }
+    let (mut shares, mut remaining, mut order) = (vec![0.0_f64; incident.len()], slots.to_vec(), Vec::new());
+    while let Some(position) = (0..remaining.len())
+        .min_by(|&a, &b| shares[remaining[b] as usize].total_cmp(&shares[remaining[a] as usize]))
+    {
+        let slot = remaining.remove(position);
+        order.push(slot);
+        for members in &incident[slot as usize] {
+            for &other in members.iter().filter(|&&other| other != slot) {
+                shares[other as usize] += 1.0 / ((members.len() - 1) * incident[other as usize].len()) as f64;
+            }
+        }
+    }
+    order
+}
+
+/// Spreads the slots of each half over its leaves, in order.
+fn fill_leaves(rules: &RuleSet, layout: &Layout, halves: [&[u32]; 2]) -> Grouping {
+    let width = |&slot: &u32| (rules.slots[slot as usize].size - 1).ilog2() + 1;
+    let bits = halves.map(|slots| slots.iter().map(width).sum::<u32>());
+    let leaves_per_half = bits[0].max(bits[1]).div_ceil(FILLED_BITS).next_power_of_two();
+    let mut homes = vec![NO_LEAF; layout.fields.len()];
+    for (half, slots) in (0..).zip(halves) {
+        let mut position = 0;
+        for slot in slots {
+            homes[*slot as usize] = half * leaves_per_half + position * leaves_per_half / bits[half as usize];
+            position += width(slot);
+        }
+    }
+    Grouping { leaf_count: 2 * leaves_per_half as usize, homes }
+}
+
+/// Evenly spaced states. A part of a state is hashed as the sum of its slots' hashes.
+struct Sample<'a> {
+    fields: &'a [Field],
+    /// Indexed by word and state.
+    words: Vec<Vec<u64>>,
+}
+
+impl Sample<'_> {
+    fn new(space: &StateSpace) -> Sample<'_> {
+        let (store, layout) = (&space.store, &space.layout);
+        let mut columns = vec![Vec::with_capacity(SAMPLE_STATES); layout.words];
+        let (mut words, mut ids) = (vec![0; layout.words], vec![0; store.node_count()]);
+        for number in 0..SAMPLE_STATES {
+            store.decompress(store.root((number * store.len() / SAMPLE_STATES) as u32), &mut words, &mut ids);
+            columns.iter_mut().zip(&words).for_each(|(column, &word)| column.push(word));
+        }
+        Sample { fields: &layout.fields, words: columns }
+    }
+
+    fn add_slot(&self, hashes: &mut [u64], slot: u32) {
+        let (field, factor) = (self.fields[slot as usize], hash(u64::from(slot)));
+        for (sum, word) in hashes.iter_mut().zip(&self.words[field.word as usize]) {
+            *sum = sum.wrapping_add((word >> field.shift & field.mask).wrapping_mul(factor));
+        }
+    }
+
+    /// Returns the length of the prefix of `order` that gives the fewest distinct halves.
+    fn find_best_cut(&self, order: &[u32]) -> Option<usize> {
+        let (mut left, mut whole) = (vec![0; SAMPLE_STATES], vec![0; SAMPLE_STATES]);
+        order.iter().for_each(|&slot| self.add_slot(&mut whole, slot));
+        let stride = order.len().div_ceil(MAX_CUTS).max(1);
+        let costs = (stride..order.len()).step_by(stride).map(|cut| {
+            order[cut - stride..cut].iter().for_each(|&slot| self.add_slot(&mut left, slot));
+            let right = whole.iter().zip(&left).map(|(whole, left)| whole.wrapping_sub(*left));
+            (estimate_values(left.iter().copied()) + estimate_values(right), cut)
+        });
+        costs.min().map(|(_, cut)| cut)
+    }
+
+    /// Estimates the number of tree nodes below the roots with this grouping.
+    fn count_nodes(&self, grouping: &Grouping) -> usize {
+        let mut hashes = vec![vec![0; SAMPLE_STATES]; 2 * grouping.leaf_count];
+        for (slot, &leaf) in (0..).zip(&grouping.homes).filter(|&(_, &leaf)| leaf != NO_LEAF) {
+            self.add_slot(&mut hashes[grouping.leaf_count + leaf as usize], slot);
+        }
+        let mut count = 0;
+        for node in (2..hashes.len()).rev() {
+            let child = std::mem::take(&mut hashes[node]);
+            hashes[node / 2].iter_mut().zip(&child).for_each(|(sum, part)| *sum = sum.wrapping_add(*part));
+            count += estimate_values(child.into_iter());
+        }
+        count
+    }
+}
+
+/// Estimates the number of values in all states from their hashes in the sample: the fewer of them repeat, the
+/// more values are not in the sample.
+fn estimate_values(hashes: impl Iterator<Item = u64>) -> usize {
+    const BITS: u32 = 18;
+    let mut seen = vec![0_u64; 1 << BITS >> 6];
+    let mut distinct = 0;
+    for hash in hashes {
+        let bit = hash >> (u64::BITS - BITS);
+        let word = &mut seen[bit as usize / 64];
+        distinct += (!*word >> (bit % 64) & 1) as usize;
+        *word |= 1 << (bit % 64);
+    }
+    distinct * SAMPLE_STATES / (SAMPLE_STATES + 1 - distinct)
+}

@@ -1,0 +1,195 @@
+//! The result of a search: why it ended, its finding and its counts.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::expand::StepCounts;
+use crate::util::budget::StopReason;
+use crate::util::records::Record;
+
+/// The reason why a search ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Termination {
+    Exhausted,
+    Depth,
+    Violation,
+    States,
+    Budget(StopReason),
+    Walks,
+    /// Cluster workers were lost repeatedly.
+    Workers,
+}
+
+impl Termination {
+    pub fn name(self) -> &'static str {
+        match self {
+            Termination::Exhausted => "exhausted",
+            Termination::Depth => "depth",
+            Termination::Violation => "violation",
+            Termination::States => "states",
+            Termination::Budget(reason) => reason.name(),
+            Termination::Walks => "walks",
+            Termination::Workers => "workers",
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FindingKind {
+    /// A property is violated in the state.
+    Always,
+    /// A method raised in the state.
+    Raised,
+    /// A step is neither a step of the abstract model nor a stuttering step.
+    Refines,
+    /// A step property is violated, or raised.
+    EveryStep,
+    /// The image of an initial state is not an initial state of the abstract model.
+    Initial,
+    /// No step is enabled, and the state is not a valid terminal state.
+    Deadlock,
+    /// The tree before this one is not symmetric, so the reduced search proves nothing.
+    Asymmetric,
+}
+
+impl FindingKind {
+    pub fn name(self) -> &'static str {
+        match self {
+            FindingKind::Always => "always",
+            FindingKind::Raised => "fault",
+            FindingKind::Refines => "refines",
+            FindingKind::EveryStep => "every_step",
+            FindingKind::Initial => "initial",
+            FindingKind::Deadlock => "deadlock",
+            FindingKind::Asymmetric => "unlike",
+        }
+    }
+}
+
+/// A violation in a stored state, or in a step from it.
+#[derive(Clone, Debug)]
+pub struct Finding {
+    pub kind: FindingKind,
+    pub tree: Option<u32>,
+    pub picks: Vec<u32>,
+    /// The step property that is violated.
+    pub property: Option<u32>,
+    pub index: u32,
+    /// For an invalid step: the values of its successor.
+    pub successor: Option<Vec<u32>>,
+}
+
+impl Finding {
+    /// Returns whether the finding is about a step. Its trace is then longer than those of state findings in
+    /// the same level.
+    pub fn is_about_step(&self) -> bool {
+        matches!(self.kind, FindingKind::Refines | FindingKind::EveryStep)
+    }
+}
+
+/// One step of a trace and the state after it.
+#[derive(Clone, Debug)]
+pub struct TraceStep {
+    pub tree: Option<u32>,
+    pub picks: Vec<u32>,
+    pub values: Vec<u32>,
+}
+
+/// The counts of a search. With symmetry reduction, each state is weighted by its orbit size.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Tally {
+    pub transitions: u64,
+    /// States that were not expanded because they exceed a bound.
+    pub pruned: u64,
+    /// States that were not expanded because they lie at the depth limit.
+    pub at_depth_limit: u64,
+    /// States without an enabled step.
+    pub terminal: u64,
+    /// For each tree, the number of its transitions.
+    pub taken: Vec<u64>,
+    /// For each tree, the number of states in which it is enabled.
+    pub enabled: Vec<u64>,
+    /// The number of states in each category.
+    pub categories: Vec<u64>,
+}
+
+impl Tally {
+    pub fn serialize(&mut self, record: &mut Record) {
+        for number in [&mut self.transitions, &mut self.pruned, &mut self.at_depth_limit, &mut self.terminal]
+        {
+            record.serialize_number(number);
+        }
+        for counts in [&mut self.taken, &mut self.enabled, &mut self.categories] {
+            record.serialize_numbers(counts);
+        }
+    }
+
+    /// Counts a transition of `tree` from a state whose orbit size is `weight`.
+    #[inline]
+    pub fn count_transition(&mut self, tree: u32, weight: u64) {
+        self.transitions += weight;
+        increment(&mut self.taken, tree, weight);
+    }
+
+    pub fn count_category(&mut self, category: u32, weight: u64) {
+        increment(&mut self.categories, category, weight);
+    }
+
+    pub fn add_steps(&mut self, counts: &StepCounts) {
+        add_elementwise(&mut self.enabled, &counts.enabled);
+        for counts in [&counts.enabled, &counts.extra_branches] {
+            add_elementwise(&mut self.taken, counts);
+            self.transitions += counts.iter().sum::<u64>();
+        }
+    }
+
+    pub fn add(&mut self, other: &Tally) {
+        self.transitions += other.transitions;
+        self.pruned += other.pruned;
+        self.at_depth_limit += other.at_depth_limit;
+        self.terminal += other.terminal;
+        add_elementwise(&mut self.taken, &other.taken);
+        add_elementwise(&mut self.enabled, &other.enabled);
+        add_elementwise(&mut self.categories, &other.categories);
+    }
+}
+
+#[inline]
+fn increment(counts: &mut Vec<u64>, tree: u32, weight: u64) {
+    if counts.len() <= tree as usize {
+        counts.resize(tree as usize + 1, 0);
+    }
+    counts[tree as usize] += weight;
+}
+
+fn add_elementwise(sums: &mut Vec<u64>, counts: &[u64]) {
+    if sums.len() < counts.len() {
+        sums.resize(counts.len(), 0);
+    }
+    for (sum, count) in sums.iter_mut().zip(counts) {
+        *sum += count;
+    }
+}
+
+#[derive(Clone)]
+pub struct Report {
+    pub stop: Termination,
+    pub finding: Option<Finding>,
+    pub trace: Vec<TraceStep>,
+    /// The number of states within the bounds.
+    pub states: u64,
+    /// The deepest level that was checked completely; -1 if there is none.
+    pub depth: i64,
+    pub frontier: u64,
+    pub tally: Tally,
+    pub goals: Vec<(u32, i64)>,
+    pub bytes: u64,
+    /// The number of states within the bounds, by depth.
+    pub levels: Vec<u64>,
+    /// The number of stored states by depth: including those that exceed a bound, and only one for each
+    /// orbit.
+    pub stored: Vec<u64>,
+    /// The time that earlier processes spent on the search.
+    pub previous_elapsed: Duration,
+}

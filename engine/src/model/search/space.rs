@@ -1,0 +1,319 @@
+//! The explicit state space: a model's rules together with its visited states.
+
+use std::ops::Range;
+use std::sync::{Arc, RwLock, RwLockReadGuard};
+
+use crate::model::expand::{Expander, PropertyBits, Snapshot, Target, TreeSet, Triggers};
+use crate::model::layout::{Fit, Grouping, Layout};
+use crate::model::patches::{AffectedTrees, Patches};
+use crate::model::rules::{Leaf, RuleSet, TreeKind};
+use crate::model::store::{MergedStates, OrbitSizes, PackedStates, Roots, Store};
+use crate::model::symmetry::{SymmetryScratch, build_concrete_trace};
+use crate::util::records::Record;
+
+use super::new_states::NewStates;
+use super::report::TraceStep;
+
+/// The rules can grow whenever Python runs; `sync` adapts the other fields to them.
+pub struct StateSpace {
+    pub rules: Arc<RwLock<RuleSet>>,
+    pub layout: Layout,
+    pub patches: Patches,
+    pub affected: AffectedTrees,
+    pub triggers: Triggers,
+    property_bits: PropertyBits,
+    pub store: Store,
+    orbit_sizes: OrbitSizes,
+    pub merged: MergedStates,
+    /// The number of times that a state was re-encoded because a slot outgrew the layout.
+    pub reencoded_states: usize,
+    growth_count: u64,
+}
+
+impl StateSpace {
+    pub fn new(rules: Arc<RwLock<RuleSet>>) -> StateSpace {
+        let initial_slots = rules.read().expect("rules are not poisoned").slots.len();
+        let layout = Layout::new(&rules.read().expect("rules are not poisoned"), initial_slots);
+        let store = Store::new(&layout);
+        let (patches, affected, triggers) =
+            (Patches::default(), AffectedTrees::default(), Triggers::default());
+        let mut space = StateSpace {
+            rules,
+            layout,
+            patches,
+            affected,
+            triggers,
+            property_bits: PropertyBits::default(),
+            store,
+            orbit_sizes: OrbitSizes::default(),
+            merged: MergedStates::default(),
+            reencoded_states: 0,
+            growth_count: 0,
+        };
+        space.sync();
+        space
+    }
+
+    pub fn read_rules(&self) -> RwLockReadGuard<'_, RuleSet> {
+        self.rules.read().expect("rules are not poisoned")
+    }
+
+    /// Adapts to newly learned rules. `Outgrown` means that the layout changed, which invalidates all encoded
+    /// states.
+    pub fn sync(&mut self) -> Fit {
+        let rules = Arc::clone(&self.rules);
+        let rules = rules.read().expect("rules are not poisoned");
+        let mut fit = Fit::Same;
+        if rules.growth_count != self.growth_count {
+            self.growth_count = rules.growth_count;
+            fit = self.layout.extend(&rules);
+            if fit == Fit::Outgrown {
+                let layout = self.layout.successor(&rules);
+                self.reencoded_states += self.store.len();
+                self.store.relayout(&self.layout, &layout);
+                self.layout = layout;
+            }
+            if fit != Fit::Same {
+                self.patches = Patches::default();
+            }
+        }
+        self.patches.extend(&rules, &rules.step_outcomes.order, &self.layout);
+        self.affected.update(&rules);
+        self.triggers.update(&rules);
+        self.property_bits = PropertyBits::new(&rules, &self.layout);
+        fit
+    }
+
+    /// Re-encodes all states with the slots in these leaves, if they fit.
+    pub fn regroup(&mut self, grouping: &Grouping) {
+        let Some(layout) = self.layout.regroup(&self.read_rules(), grouping) else { return };
+        self.store.relayout(&self.layout, &layout);
+        (self.layout, self.patches) = (layout, Patches::default());
+        self.sync();
+    }
+
+    /// Takes over newer rules and their layout from another machine. Returns whether the states were
+    /// re-encoded.
+    pub fn adopt(&mut self, rules: Arc<RwLock<RuleSet>>, mut layout: Layout) -> bool {
+        let layout_changed = !layout.is_compatible_with(&self.layout.fields, self.layout.words);
+        if layout_changed {
+            self.store.relayout(&self.layout, &layout);
+        }
+        self.rules = rules;
+        layout.rebuild_indexes(&self.read_rules());
+        (self.layout, self.patches) = (layout, Patches::default());
+        self.sync();
+        layout_changed
+    }
+
+    /// Replaces the table of roots, and returns the old one. Keeps the tree nodes and clears the orbit sizes.
+    pub fn replace_roots(&mut self, roots: Roots) -> Roots {
+        self.orbit_sizes = OrbitSizes::default();
+        std::mem::replace(self.store.roots_mut(), roots)
+    }
+
+    /// Removes all states and their tree nodes.
+    pub fn clear(&mut self) {
+        self.orbit_sizes = OrbitSizes::default();
+        self.store = Store::new(&self.layout);
+    }
+
+    /// Packs states for another machine.
+    pub fn pack(&self, roots: impl IntoIterator<Item = u64>) -> PackedStates {
+        PackedStates::new(&self.store, &self.layout, roots)
+    }
+
+    /// Packs all states for another machine.
+    pub fn pack_all(&self) -> PackedStates {
+        self.pack((0..self.store.len() as u32).map(|index| self.store.root(index)))
+    }
+
+    /// Returns the local roots of a range of packed states, without storing the states.
+    pub fn unpack(&mut self, packed: &PackedStates, range: Range<usize>) -> Vec<u64> {
+        packed.unpack(range, &mut self.store, &self.layout)
+    }
+
+    /// Stores packed states. Returns for each whether it is new.
+    pub fn insert_packed(&mut self, packed: &PackedStates) -> Vec<bool> {
+        let roots = self.unpack(packed, 0..packed.len());
+        self.store.roots_mut().intern_all(&roots)
+    }
+
+    pub fn snapshot<'a>(
+        &'a self,
+        rules: &'a RuleSet,
+        reached_goals: &'a TreeSet,
+        needs_words: bool,
+    ) -> Snapshot<'a> {
+        Snapshot {
+            rules,
+            layout: &self.layout,
+            patches: &self.patches,
+            affected: &self.affected,
+            triggers: &self.triggers,
+            store: &self.store,
+            orbit_sizes: self.orbit_sizes.sizes(),
+            merged: &self.merged,
+            property_bits: &self.property_bits,
+            needs_words: needs_words || rules.symmetry.is_some(),
+            reached_goals,
+        }
+    }
+
+    /// Stores a state, or with symmetry reduction its canonical state. Returns whether it is new.
+    pub fn insert(&mut self, values: &[u32]) -> bool {
+        let mut words = self.encode(values);
+        let rules = Arc::clone(&self.rules);
+        let rules = rules.read().expect("rules are not poisoned");
+        let zero_state = vec![0; words.len()];
+        let orbit_size = rules.symmetry.as_ref().map(|symmetry| {
+            symmetry.canonicalize(&self.layout, &zero_state, &mut words, &mut SymmetryScratch::default())
+        });
+        let is_new = self.store.insert(&words).1;
+        self.orbit_sizes.extend(orbit_size.filter(|_| is_new).as_slice());
+        is_new
+    }
+
+    /// Stores states that are known to be new, with their orbit sizes.
+    pub fn append(&mut self, roots: &[u64], orbit_sizes: &[u32]) {
+        self.store.append(roots);
+        if self.read_rules().symmetry.is_some() {
+            self.orbit_sizes.extend(orbit_sizes);
+        }
+    }
+
+    /// Writes the states added since the tables had the sizes `written`, or appends the states read from the
+    /// record.
+    pub fn serialize(&mut self, written: &[usize], new_states: &mut NewStates, record: &mut Record) {
+        self.store.serialize(written, record);
+        new_states.serialize_parents(record);
+        if self.read_rules().symmetry.is_some() {
+            record.serialize_numbers(&mut new_states.orbit_sizes);
+            if record.is_reading() {
+                self.orbit_sizes.extend(&new_states.orbit_sizes);
+            }
+        }
+    }
+
+    /// Removes the states from number `first` on that are flagged in `duplicates`.
+    pub fn remove_duplicates(&mut self, first: usize, duplicates: &[bool]) {
+        self.store.roots_mut().remove_duplicates(first, duplicates);
+        self.orbit_sizes.remove_duplicates(first, duplicates);
+    }
+
+    /// Returns the trees that need no more evaluation once `goal` is reached: the goal itself and, with
+    /// symmetry reduction, its images (reached at the same depth) and their symmetry checks.
+    pub fn symmetric_goals(&self, goal: u32) -> Vec<u32> {
+        let rules = self.read_rules();
+        let Some(symmetry) = &rules.symmetry else { return vec![goal] };
+        let images =
+            symmetry.permutations.iter().map(|(permutation, _)| symmetry.permute_tree(permutation, goal));
+        let goals: Vec<u32> = images.collect();
+        let is_symmetry_check = |&tree: &u32| {
+            let kind = rules.forest.trees[tree as usize].kind;
+            matches!(kind, TreeKind::PropertySymmetry(checked) if goals.contains(&checked))
+        };
+        let checks: Vec<u32> = (0..rules.forest.trees.len() as u32).filter(is_symmetry_check).collect();
+        [goals, checks].concat()
+    }
+
+    /// Returns the number of states that a range of stored states represents.
+    pub fn count_represented(&self, stored: Range<usize>) -> u64 {
+        self.orbit_sizes.count_represented(stored.clone()) - self.merged.count(&stored)
+    }
+
+    pub fn values(&self, index: u32) -> Vec<u32> {
+        let (mut words, mut ids) = (vec![0; self.layout.words], vec![0; self.store.node_count()]);
+        self.store.decompress(self.store.root(index), &mut words, &mut ids);
+        self.layout.decode(&words)
+    }
+
+    pub fn encode(&self, values: &[u32]) -> Vec<u64> {
+        let mut words = vec![0; self.layout.words];
+        self.layout.encode(values, &mut words);
+        words
+    }
+
+    /// Returns the steps from a stored state to stored states, as (tree, picks, target) triples. A merged
+    /// target is replaced by its representative.
+    pub fn successors(&self, index: u32) -> Vec<(u32, Vec<u32>, u32)> {
+        let (rules, reached_goals) = (self.read_rules(), TreeSet::default());
+        let snapshot = self.snapshot(&rules, &reached_goals, false);
+        let mut expander = Expander::default();
+        expander.add_new_trees(&snapshot);
+        expander.move_to(&snapshot, index);
+        expander.refresh_steps(&snapshot, &mut Vec::new());
+        let mut steps = Vec::new();
+        for (tree, picks, outcome) in expander.outcomes() {
+            let target = match expander.apply_outcome(&snapshot, outcome) {
+                Ok(Target::Same) => Some(index),
+                Ok(Target::Root(root)) => self.store.roots().find(root),
+                Ok(Target::New) | Err(_) => None,
+            };
+            steps.extend(target.map(|to| (tree, picks, self.merged.representative(to))));
+        }
+        steps
+    }
+
+    /// Returns the trace along `indices`. Each state, or with symmetry reduction a member of its orbit, must
+    /// be a successor of the previous one.
+    pub fn trace_along(&self, indices: &[u32]) -> Vec<TraceStep> {
+        if self.read_rules().symmetry.is_some() {
+            let canonical: Vec<Vec<u32>> = indices.iter().map(|&index| self.values(index)).collect();
+            let (first, steps) = build_concrete_trace(&self.read_rules(), &self.layout, &canonical);
+            let steps =
+                steps.into_iter().map(|(tree, picks, values)| TraceStep { tree: Some(tree), picks, values });
+            return [TraceStep { tree: None, picks: Vec::new(), values: first }]
+                .into_iter()
+                .chain(steps)
+                .collect();
+        }
+        let mut steps = vec![TraceStep { tree: None, picks: Vec::new(), values: self.values(indices[0]) }];
+        for pair in indices.windows(2) {
+            let edge = self.successors(pair[0]).into_iter().find(|edge| edge.2 == pair[1]);
+            let (tree, picks, _) = edge.expect("every stored state is a successor of its parent");
+            steps.push(TraceStep { tree: Some(tree), picks, values: self.values(pair[1]) });
+        }
+        steps
+    }
+
+    /// Returns the trace that starts in `from` and follows the given (tree, target) pairs.
+    pub fn trace_from(&self, mut from: u32, taken: &[(u32, u32)]) -> Vec<TraceStep> {
+        let step = |&(tree, to): &(u32, u32)| {
+            let edge = self.successors(from).into_iter().find(|edge| (edge.0, edge.2) == (tree, to));
+            let (tree, picks, _) = edge.expect("the steps of a state do not change");
+            from = to;
+            TraceStep { tree: Some(tree), picks, values: self.values(to) }
+        };
+        taken.iter().map(step).collect()
+    }
+}
+
+impl Expander {
+    /// Returns all enabled steps of the current state in canonical order, as (tree, picks, outcome) triples.
+    pub fn outcomes(&self) -> Vec<(u32, Vec<u32>, u32)> {
+        let mut steps = Vec::new();
+        let mut from = 0;
+        while let Some(tree) = self.enabled.first_from(from) {
+            from = tree + 1;
+            self.for_each_outcome(tree, |picks, outcome| steps.push((tree, picks.to_vec(), outcome)));
+        }
+        steps
+    }
+
+    /// Calls `visit` with the picks and the outcome of each branch of an enabled tree.
+    #[inline]
+    pub fn for_each_outcome(&self, tree: u32, mut visit: impl FnMut(&[u32], u32)) {
+        match self.result(tree) {
+            crate::model::expand::TreeResult::Leaf(Leaf::Outcome(outcome)) => visit(&[], outcome),
+            crate::model::expand::TreeResult::Branches => {
+                for branch in self.branches(tree) {
+                    if let Leaf::Outcome(outcome) = branch.leaf {
+                        visit(&branch.picks, outcome);
+                    }
+                }
+            }
+            crate::model::expand::TreeResult::Leaf(_) | crate::model::expand::TreeResult::Disabled => {}
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Tasks, the units of parallel work, and the queries to Python that they collect.
+
+use std::collections::HashSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::direct::DirectQueries;
+use super::refinement::Refinement;
+use crate::model::expand::{Expander, Miss, MissingUpdate, Snapshot};
+use crate::model::rules::{Gap, RuleSet, TreeKind};
+use crate::model::symmetry::{MissingRule, Symmetry};
+use crate::util::budget::Limits;
+use crate::util::records::Record;
+
+/// With this many misses, a task stops looking for more and waits for the replies.
+const MAX_MISSES: usize = 256;
+/// The same for entries of blind updates, which are answered in bulk.
+const MAX_MISSING_UPDATES: usize = 8192;
+/// The same for direct runs.
+const MAX_DIRECT_RUNS: usize = 65536;
+
+/// The queries that Python must answer before a task can continue.
+#[derive(Default)]
+pub struct Queries {
+    pub misses: Vec<Miss>,
+    pub updates: Vec<(u32, u32)>,
+    /// Abstract states that have not been expanded yet.
+    pub abstract_states: Vec<Vec<u64>>,
+    /// Serialized separately, at the end of a journal record.
+    pub direct: DirectQueries,
+    seen_gaps: HashSet<Gap>,
+    seen_updates: HashSet<(u32, u32)>,
+}
+
+impl Queries {
+    pub fn is_empty(&self) -> bool {
+        self.misses.is_empty()
+            && self.updates.is_empty()
+            && self.abstract_states.is_empty()
+            && self.direct.is_empty()
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.misses.len() + self.abstract_states.len() >= MAX_MISSES
+            || self.updates.len() >= MAX_MISSING_UPDATES
+            || self.direct.run_count >= MAX_DIRECT_RUNS
+    }
+
+    /// Moves `misses` into the queries, skipping duplicates.
+    pub fn add(&mut self, misses: &mut Vec<Miss>) {
+        for miss in misses.drain(..) {
+            if let Some(request) = miss.direct {
+                self.direct.add(miss.tree, request);
+            } else if self.seen_gaps.insert(miss.gap) {
+                self.misses.push(miss);
+            }
+        }
+    }
+
+    /// Adds a missing entry of a blind update, unless it is a duplicate.
+    pub fn add_update(&mut self, missing: MissingUpdate) {
+        let gap = (missing.operator, missing.before);
+        if self.seen_updates.insert(gap) {
+            self.updates.push(gap);
+        }
+    }
+
+    /// Answers the misses of symmetry checks from the known rules, or replaces them by the queries that they
+    /// depend on.
+    pub fn resolve_symmetry_checks(&mut self, rules: &mut RuleSet, abstract_symmetry: Option<&Symmetry>) {
+        if rules.symmetry.is_none() {
+            return;
+        }
+        let is_symmetry_check = |miss: &Miss| {
+            matches!(
+                rules.forest.trees[miss.tree as usize].kind,
+                TreeKind::StepSymmetry(_) | TreeKind::PropertySymmetry(_)
+            )
+        };
+        let (checks, others): (Vec<Miss>, Vec<Miss>) = self.misses.drain(..).partition(is_symmetry_check);
+        self.misses = others;
+        for miss in checks {
+            match rules.learn_symmetry_check(miss.tree, &miss.values, abstract_symmetry) {
+                Ok(()) => {}
+                Err(MissingRule::Footprint(miss)) => self.add(&mut vec![miss]),
+                Err(MissingRule::Update(missing)) => self.add_update(missing),
+            }
+        }
+    }
+
+    pub fn serialize(&mut self, record: &mut Record) {
+        record.serialize_list(&mut self.misses, |miss, record| {
+            for number in [&mut miss.gap.node, &mut miss.gap.value, &mut miss.tree] {
+                record.serialize_number(number);
+            }
+            record.serialize_numbers(&mut miss.picks);
+            record.serialize_numbers(&mut miss.values);
+        });
+        record.serialize_list(&mut self.updates, |(operator, before), record| {
+            record.serialize_number(operator);
+            record.serialize_number(before);
+        });
+        record.serialize_list(&mut self.abstract_states, |words, record| record.serialize_numbers(words));
+        self.seen_gaps = self.misses.iter().map(|miss| miss.gap).collect();
+    }
+
+    /// Appends the queries of a later task.
+    pub fn merge(&mut self, mut later: Queries) {
+        self.add(&mut later.misses);
+        self.updates.append(&mut later.updates);
+        self.direct.merge(later.direct);
+        self.abstract_states.append(&mut later.abstract_states);
+    }
+}
+
+/// The shared inputs of all tasks in a round.
+pub struct Context<'a> {
+    pub snapshot: &'a Snapshot<'a>,
+    pub refinement: Option<&'a Refinement>,
+    pub stop: &'a AtomicBool,
+    pub limits: Limits,
+    pub check_deadlock: bool,
+}
+
+/// Reading the clock costs as much as a few tree walks, so it is read about once per this many trees.
+const TREES_PER_CLOCK_READ: usize = 4096;
+
+impl Context<'_> {
+    /// Returns whether to stop before this state. The more trees a model has, the more often the deadline is
+    /// checked.
+    #[inline]
+    pub fn should_stop(&self, state: u32) -> bool {
+        let interval = TREES_PER_CLOCK_READ >> (self.snapshot.rules.forest.trees.len() + 1).ilog2();
+        if state as usize & interval.saturating_sub(1) == 0 {
+            let is_late = self.limits.is_expired();
+            self.stop.fetch_or(is_late, Ordering::Relaxed);
+        }
+        self.stop.load(Ordering::Relaxed)
+    }
+}
+
+/// A resumable unit of work.
+pub trait Task: Send {
+    /// Whether the task needs the words of successors even if their roots are known.
+    const NEEDS_WORDS: bool;
+    /// Works until the task is done, is blocked on queries, or must stop.
+    fn advance(&mut self, context: &Context, expander: &mut Expander);
+    /// Returns whether `advance` has more to do.
+    fn is_pending(&self) -> bool;
+    /// Returns whether the task has a finding, which makes all later tasks unnecessary.
+    fn has_finding(&self) -> bool;
+    fn take_queries(&mut self) -> Queries;
+    /// Starts over after a change of layout.
+    fn restart(&mut self);
+}

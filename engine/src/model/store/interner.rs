@@ -1,0 +1,363 @@
+//! A hash table that numbers its keys in insertion order.
+
+use std::sync::Mutex;
+
+use super::buckets::{BUCKET_ENTRIES, Bucket, prefetch};
+use super::remove_flagged;
+use crate::util::large_pages::{allocate_table, free_table};
+use crate::util::memory::{STACK_BYTES, reserve, stack_allowance};
+use crate::util::records::Record;
+
+/// A small key with a fast, unkeyed hash. States are not chosen by an adversary.
+pub trait Key: Copy + Eq + Default + Sync {
+    fn hash(self) -> u64;
+    /// Writes the key to a record, or reads it from one.
+    fn serialize(&mut self, record: &mut Record);
+}
+
+impl Key for u64 {
+    #[inline]
+    fn hash(self) -> u64 {
+        hash(self)
+    }
+
+    fn serialize(&mut self, record: &mut Record) {
+        record.serialize_number(self);
+    }
+}
+
+impl Key for [u64; 2] {
+    #[inline]
+    fn hash(self) -> u64 {
+        hash(self[0] ^ self[1].wrapping_mul(0xA076_1D64_78BD_642F).rotate_left(32))
+    }
+
+    fn serialize(&mut self, record: &mut Record) {
+        self.iter_mut().for_each(|word| record.serialize_number(word));
+    }
+}
+
+/// Multiplies by an odd constant and folds the 128-bit product, twice, so that every input bit affects every
+/// output bit.
+#[inline]
+pub fn hash(key: u64) -> u64 {
+    let folded = fold(key ^ 0x2545_F491_4F6C_DD1D, 0x9E37_79B9_7F4A_7C15);
+    fold(folded ^ key.rotate_left(32), 0xD6E8_FEB8_6659_FD93)
+}
+
+#[inline]
+fn fold(a: u64, b: u64) -> u64 {
+    let product = u128::from(a) * u128::from(b);
+    (product >> 64) as u64 ^ product as u64
+}
+
+#[inline]
+fn home_position(hash: u64, buckets: usize) -> usize {
+    ((u128::from(hash) * buckets as u128) >> 64) as usize
+}
+
+/// Keys in insertion order, and an index of their numbers. A key that finds its bucket full goes to the next.
+///
+/// An index entry holds the key's number plus one in its low bits and a tag from the hash in the remaining
+/// bits, so that most mismatching probes never touch the keys.
+pub struct Interner<K> {
+    keys: Vec<K>,
+    index: Vec<Bucket>,
+    /// The number of low bits of an entry that hold the number.
+    number_bits: u32,
+    /// The number of threads that rebuild a large index. With more than one, removing keys is slow.
+    pub threads: usize,
+}
+
+impl<K> Default for Interner<K> {
+    fn default() -> Self {
+        Interner { keys: Vec::new(), index: vec![Bucket::default()], number_bits: 5, threads: 1 }
+    }
+}
+
+/// The load factor above which the index is rebuilt, as a fraction.
+const MAX_LOAD: (usize, usize) = (5, 6);
+/// The growth factor of the index, as a fraction. Doubling would waste memory.
+const GROWTH_FACTOR: (usize, usize) = (4, 3);
+/// The number of keys to prefetch ahead in bulk insertions.
+const PREFETCH_DISTANCE: usize = 32;
+/// The number of keys from which another thread pays.
+const KEYS_PER_THREAD: usize = 1 << 16;
+
+impl<K: Key> Interner<K> {
+    pub fn with_zero(zero: K) -> Self {
+        let mut table = Interner::default();
+        table.intern(zero);
+        table
+    }
+
+    pub fn len(&self) -> usize {
+        self.keys.len()
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.keys.len() * size_of::<K>() + self.index.len() * size_of::<Bucket>()
+    }
+
+    /// Returns the bytes that `count` more keys may add.
+    pub fn bytes_needed(&self, count: usize) -> usize {
+        let buckets = self.buckets_for(self.keys.len() + count);
+        count * size_of::<K>() + (buckets - self.index.len()) * size_of::<Bucket>()
+    }
+
+    #[inline]
+    pub fn key(&self, number: u32) -> K {
+        self.keys[number as usize]
+    }
+
+    #[inline]
+    fn home_position(&self, hash: u64) -> usize {
+        home_position(hash, self.index.len())
+    }
+
+    #[inline]
+    fn tag(&self, hash: u64) -> u32 {
+        (hash as u32) & !self.number_mask()
+    }
+
+    #[inline]
+    fn number_mask(&self) -> u32 {
+        u32::MAX >> (32 - self.number_bits)
+    }
+
+    #[inline]
+    fn next_position(&self, position: usize) -> usize {
+        if position + 1 == self.index.len() { 0 } else { position + 1 }
+    }
+
+    /// Prefetches the bucket at which a lookup of this hash begins.
+    #[inline]
+    pub fn prefetch_index(&self, hash: u64) {
+        prefetch(self.index.as_ptr().wrapping_add(self.home_position(hash)));
+    }
+
+    /// Returns the number of the first key that a lookup of this hash compares, and prefetches it. Without such
+    /// a key, the number is arbitrary. Call `prefetch_index` some time before.
+    #[inline]
+    pub fn prefetch_guess(&self, hash: u64) -> u32 {
+        let (bucket, mask) = (&self.index[self.home_position(hash)], self.number_mask());
+        let position = bucket.select(!mask, self.tag(hash)).trailing_zeros() as usize % BUCKET_ENTRIES;
+        let number = (bucket.0[position] & mask).wrapping_sub(1);
+        prefetch(self.keys.as_ptr().wrapping_add(number as usize));
+        number
+    }
+
+    /// Prefetches what a lookup of this hash reads after its bucket. Returns false if the bucket alone shows
+    /// that the key is absent. Call `prefetch_index` some time before.
+    #[inline]
+    pub fn prefetch_key(&self, hash: u64) -> bool {
+        let (bucket, mask) = (&self.index[self.home_position(hash)], self.number_mask());
+        let (matches, is_full) = (bucket.select(!mask, self.tag(hash)), bucket.is_full());
+        let number = bucket.0[matches.trailing_zeros() as usize % BUCKET_ENTRIES] & mask;
+        // The address is chosen by arithmetic, because a branch would be mispredicted.
+        let key = self.keys.as_ptr().wrapping_add(number as usize).wrapping_sub(1) as usize;
+        let next = std::ptr::from_ref(bucket).wrapping_add(usize::from(is_full));
+        prefetch([next as usize, key][usize::from(matches != 0)] as *const u8);
+        (matches != 0) | is_full
+    }
+
+    #[inline]
+    pub fn find(&self, key: K) -> Option<u32> {
+        self.find_hashed(key, key.hash())
+    }
+
+    #[inline]
+    pub fn find_hashed(&self, key: K, hash: u64) -> Option<u32> {
+        let (tag, mask) = (self.tag(hash), self.number_mask());
+        let mut position = self.home_position(hash);
+        loop {
+            let bucket = &self.index[position];
+            let mut matches = bucket.select(!mask, tag);
+            while matches != 0 {
+                // A free entry matches tag 0, and all later entries are free too.
+                let number =
+                    (bucket.0[matches.trailing_zeros() as usize % BUCKET_ENTRIES] & mask).checked_sub(1)?;
+                if self.keys[number as usize] == key {
+                    return Some(number);
+                }
+                matches &= matches - 1;
+            }
+            if !bucket.is_full() {
+                return None;
+            }
+            position = self.next_position(position);
+        }
+    }
+
+    /// Returns the key's number, and whether it is new.
+    #[inline]
+    pub fn intern(&mut self, key: K) -> (u32, bool) {
+        if let Some(number) = self.find(key) {
+            return (number, false);
+        }
+        self.append(&[key]);
+        (self.keys.len() as u32 - 1, true)
+    }
+
+    /// Interns several keys, with prefetching.
+    pub fn intern_all(&mut self, keys: &[K]) -> impl Iterator<Item = (u32, bool)> {
+        (0..keys.len()).map(|position| {
+            if let Some(ahead) = keys.get(position + 2 * PREFETCH_DISTANCE) {
+                self.prefetch_index(ahead.hash());
+                self.prefetch_key(keys[position + PREFETCH_DISTANCE].hash());
+            }
+            self.intern(keys[position])
+        })
+    }
+
+    /// Replaces every key by its image under `map`, which must be injective.
+    pub fn map_keys(&mut self, mut map: impl FnMut(K) -> K) {
+        self.keys.iter_mut().for_each(|key| *key = map(*key));
+        self.rebuild(self.index.len());
+    }
+
+    /// Adds keys that are new and distinct.
+    pub fn append(&mut self, keys: &[K]) {
+        let first = self.keys.len();
+        reserve(&mut self.keys, keys.len());
+        self.keys.extend_from_slice(keys);
+        let buckets = self.buckets_for(self.keys.len());
+        if buckets > self.index.len() { self.rebuild(buckets) } else { self.index_from(first) }
+    }
+
+    /// Writes the keys from number `written` on, or appends the keys read from the record.
+    pub fn serialize(&mut self, written: usize, record: &mut Record) {
+        let mut keys = self.keys[written.min(self.len())..].to_vec();
+        record.serialize_list(&mut keys, K::serialize);
+        if record.is_reading() {
+            self.append(&keys);
+        }
+    }
+
+    pub fn keys(&self) -> &[K] {
+        &self.keys
+    }
+
+    /// Removes the keys from number `first` on that are flagged in `duplicates`, and renumbers the rest.
+    pub fn remove_duplicates(&mut self, first: usize, duplicates: &[bool]) {
+        if self.threads > 1 {
+            remove_flagged(&mut self.keys, first, duplicates);
+            return self.rebuild(self.index.len());
+        }
+        // One thread has filled the index in number order, so removing in reverse order breaks no probe sequence.
+        for number in (first..self.keys.len()).rev() {
+            let mut position = self.home_position(self.keys[number].hash());
+            let find_entry = |bucket: &Bucket| bucket.select(self.number_mask(), number as u32 + 1);
+            while find_entry(&self.index[position]) == 0 {
+                position = self.next_position(position);
+            }
+            let entry = find_entry(&self.index[position]).trailing_zeros();
+            self.index[position].0[entry as usize] = 0;
+        }
+        remove_flagged(&mut self.keys, first, duplicates);
+        self.index_from(first);
+    }
+
+    /// Passes the first `count` keys to `consume`, removes them, and renumbers the rest.
+    pub fn drain_front<R>(&mut self, count: usize, consume: impl FnOnce(&mut [K]) -> R) -> R {
+        free_table(&mut self.index);
+        let result = consume(&mut self.keys[..count]);
+        self.keys.drain(..count);
+        self.keys.shrink_to_fit();
+        self.index = vec![Bucket::default()];
+        self.rebuild(self.buckets_for(self.keys.len()));
+        result
+    }
+
+    /// Returns the index size needed for `keys` keys.
+    fn buckets_for(&self, keys: usize) -> usize {
+        let mut buckets = self.index.len();
+        while keys * MAX_LOAD.1 > buckets * BUCKET_ENTRIES * MAX_LOAD.0 {
+            buckets = buckets * GROWTH_FACTOR.0 / GROWTH_FACTOR.1 + 1;
+        }
+        buckets
+    }
+
+    /// Rebuilds the index from the keys. The old index is freed first, to limit peak memory.
+    fn rebuild(&mut self, buckets: usize) {
+        free_table(&mut self.index);
+        self.index = allocate_table(buckets);
+        self.number_bits = (usize::BITS - (buckets * BUCKET_ENTRIES).leading_zeros()).min(32);
+        match self.threads.min(self.keys.len() / KEYS_PER_THREAD) {
+            0 | 1 => self.index_from(0),
+            threads => self.index_in_parallel(threads),
+        }
+    }
+
+    /// Adds the keys from number `first` on to the index.
+    fn index_from(&mut self, first: usize) {
+        let (keys, mut hashes) = (std::mem::take(&mut self.keys), [0; PREFETCH_DISTANCE]);
+        let mut start = |table: &Self, number: usize| {
+            let hash = keys.get(number).map_or(0, |key| key.hash());
+            table.prefetch_index(hash);
+            std::mem::replace(&mut hashes[(number - first) % PREFETCH_DISTANCE], hash)
+        };
+        for number in first..keys.len().min(first + PREFETCH_DISTANCE) {
+            start(self, number);
+        }
+        for number in first..keys.len() {
+            self.add_entry(start(self, number + PREFETCH_DISTANCE), number as u32);
+        }
+        self.keys = keys;
+    }
+
+    #[inline]
+    fn add_entry(&mut self, hash: u64, number: u32) {
+        let (entry, mut position) = (self.tag(hash) | (number + 1), self.home_position(hash));
+        while !self.index[position].try_push(entry) {
+            position = self.next_position(position);
+        }
+    }
+
+    /// Adds all keys to the empty index. Each thread fills other parts of it.
+    fn index_in_parallel(&mut self, threads: usize) {
+        let (keys, buckets, mask) = (&self.keys[..], self.index.len(), self.number_mask());
+        let part_len = buckets.div_ceil(threads);
+        let (parts, overflow) =
+            (Mutex::new(self.index.chunks_mut(part_len).enumerate()), Mutex::new(Vec::new()));
+        let claim = || parts.lock().expect("no thread has panicked").next();
+        let work = || {
+            while let Some((position, part)) = claim() {
+                let numbers = fill_part(part, position * part_len, buckets, mask, keys);
+                overflow.lock().expect("no thread has panicked").extend(numbers);
+            }
+        };
+        std::thread::scope(|scope| {
+            for _ in 1..threads.min(stack_allowance() / STACK_BYTES) {
+                // If a thread cannot be started, the others do its share.
+                let _ = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, work);
+            }
+            work();
+        });
+        for number in overflow.into_inner().expect("no thread has panicked") {
+            self.add_entry(self.keys[number as usize].hash(), number);
+        }
+    }
+}
+
+/// Fills the part of an index of `buckets` buckets that begins at `start`, with the keys whose home is in it.
+/// Returns the numbers of those that overflow its end.
+fn fill_part<K: Key>(part: &mut [Bucket], start: usize, buckets: usize, mask: u32, keys: &[K]) -> Vec<u32> {
+    const CHUNK_KEYS: usize = 128;
+    let (mut overflow, mut selected) = (Vec::new(), [(0, 0); CHUNK_KEYS]);
+    for (first, chunk) in (0_u32..).step_by(CHUNK_KEYS).zip(keys.chunks(CHUNK_KEYS)) {
+        let mut len = 0;
+        for (number, hash) in (first..).zip(chunk.iter().map(|key| key.hash())) {
+            let position = home_position(hash, buckets).wrapping_sub(start);
+            selected[len % CHUNK_KEYS] = (position, hash as u32 & !mask | (number + 1));
+            len += usize::from(position < part.len());
+        }
+        selected[..len].iter().for_each(|&(position, _)| prefetch(&part[position]));
+        for &(position, entry) in &selected[..len] {
+            if !part[position..].iter_mut().any(|bucket| bucket.try_push(entry)) {
+                overflow.push((entry & mask) - 1);
+            }
+        }
+    }
+    overflow
+}

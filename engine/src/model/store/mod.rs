@@ -1,0 +1,415 @@
+//! The set of visited states, stored exactly with tree compression.
+//!
+//! States are numbered in order of discovery, and the number identifies the state everywhere. A flat state is
+//! stored as its word. A larger one is a binary tree whose leaves (pairs of words) and inner nodes (pairs of
+//! node ids) are shared between states; only the pair of ids at the root is stored per state. See Laarman,
+//! van de Pol and Weber, "Parallel Recursive State Compression for Free", 2011.
+
+mod archive;
+mod buckets;
+mod interner;
+mod merged;
+mod orbits;
+mod owners;
+mod packed;
+mod parents;
+mod roots;
+
+pub use archive::{create_temp_file, read_at};
+pub use interner::{Interner, Key, hash};
+pub use merged::MergedStates;
+pub use orbits::{OrbitSizes, total_size};
+pub use owners::Partitioner;
+pub use packed::PackedStates;
+pub use parents::Parents;
+pub use roots::{DISK_ACCESSIBLE, Roots};
+
+use buckets::prefetch;
+
+use crate::model::layout::{LEAF_WORDS, Layout};
+use crate::util::records::Record;
+
+/// The capacity of one store: state numbers are stored plus one in 32 bits.
+pub const MAX_STATES: u64 = u32::MAX as u64 - 1;
+
+/// Stands for the id of a tree node that is not interned.
+pub const NEW_NODE: u32 = u32::MAX;
+
+pub type LeafKey = [u64; LEAF_WORDS];
+
+/// The numbered states.
+pub struct Store {
+    leaf_count: usize,
+    /// Tables of the leaves; the node of leaf `k` is `leaf_count + k`.
+    leaves: Vec<Interner<LeafKey>>,
+    /// Tables of the inner nodes 2..leaf_count (node n has the children 2n and 2n+1; node 1 is the root).
+    inner: Vec<Interner<u64>>,
+    roots: Roots,
+}
+
+#[inline]
+pub fn pair(left: u32, right: u32) -> u64 {
+    u64::from(left) << 32 | u64::from(right)
+}
+
+#[inline]
+pub fn unpair(pair: u64) -> (u32, u32) {
+    ((pair >> 32) as u32, pair as u32)
+}
+
+impl Store {
+    pub fn new(layout: &Layout) -> Store {
+        let leaf_count = if layout.is_flat() { 0 } else { layout.leaf_count() };
+        Store {
+            leaf_count,
+            leaves: (0..leaf_count).map(|_| Interner::with_zero([0; LEAF_WORDS])).collect(),
+            inner: (2..leaf_count.max(2)).map(|_| Interner::with_zero(0)).collect(),
+            roots: Roots::default(),
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        self.roots.len()
+    }
+
+    pub fn bytes(&self) -> usize {
+        let leaves: usize = self.leaves.iter().map(Interner::bytes).sum();
+        let inner: usize = self.inner.iter().map(Interner::bytes).sum();
+        leaves + inner + self.roots.bytes()
+    }
+
+    /// Returns a rough upper estimate of the bytes that `count` more states add.
+    pub fn bytes_needed(&self, count: usize) -> usize {
+        let leaves: usize = self.leaves.iter().map(|table| table.bytes_needed(count)).max().unwrap_or(0);
+        leaves + self.roots.bytes_needed(count)
+    }
+
+    pub fn node_count(&self) -> usize {
+        2 * self.leaf_count
+    }
+
+    #[inline]
+    pub fn root(&self, index: u32) -> u64 {
+        self.roots.key(index)
+    }
+
+    pub fn roots(&self) -> &Roots {
+        &self.roots
+    }
+
+    pub fn roots_mut(&mut self) -> &mut Roots {
+        &mut self.roots
+    }
+
+    /// Decompresses a root into `words` and its node ids into `ids`. Subtrees whose id already matches are
+    /// skipped.
+    pub fn decompress(&self, root: u64, words: &mut [u64], ids: &mut [u32]) {
+        self.visit_changes(root, ids, &mut |position, word| words[position] = word);
+    }
+
+    /// Like `decompress`, but calls `visit` with the position and content of each word that may have changed.
+    #[inline]
+    pub fn visit_changes(&self, root: u64, ids: &mut [u32], visit: &mut impl FnMut(usize, u64)) {
+        if self.leaf_count == 0 {
+            return visit(0, root);
+        }
+        self.visit_children(1, root, ids, visit);
+    }
+
+    fn visit_children(
+        &self,
+        node: usize,
+        children: u64,
+        ids: &mut [u32],
+        visit: &mut impl FnMut(usize, u64),
+    ) {
+        let (left, right) = unpair(children);
+        for (child, id) in [(2 * node, left), (2 * node + 1, right)] {
+            if std::mem::replace(&mut ids[child], id) == id {
+                continue;
+            }
+            if let Some(leaf) = child.checked_sub(self.leaf_count) {
+                let [first, second] = self.leaves[leaf].key(id);
+                visit(leaf * LEAF_WORDS, first);
+                visit(leaf * LEAF_WORDS + 1, second);
+            } else {
+                self.visit_children(child, self.inner[child - 2].key(id), ids, visit);
+            }
+        }
+    }
+
+    #[inline]
+    pub fn leaf_table(&self, leaf: usize) -> &Interner<LeafKey> {
+        &self.leaves[leaf]
+    }
+
+    /// Prefetches the halves of a state, if it is stored in memory.
+    #[inline]
+    pub fn prefetch_halves(&self, index: u32) {
+        if self.leaf_count == 0 || !(self.roots.archived()..self.len()).contains(&(index as usize)) {
+            return;
+        }
+        let (left, right) = unpair(self.root(index));
+        for (node, id) in [(2, left), (3, right)] {
+            match usize::checked_sub(node, self.leaf_count) {
+                Some(leaf) => prefetch(&self.leaves[leaf].keys()[id as usize]),
+                None => prefetch(&self.inner[node - 2].keys()[id as usize]),
+            }
+        }
+    }
+
+    /// Returns the id of one tree node, if it is interned. `ids` must hold those of its children.
+    #[inline]
+    pub fn find_node(&self, node: usize, words: &[u64], ids: &[u32]) -> Option<u32> {
+        if let Some(leaf) = node.checked_sub(self.leaf_count) {
+            return self.leaves[leaf].find(leaf_key(words, leaf));
+        }
+        let (left, right) = (ids[2 * node], ids[2 * node + 1]);
+        if left == NEW_NODE || right == NEW_NODE {
+            None
+        } else {
+            self.inner[node - 2].find(pair(left, right))
+        }
+    }
+
+    /// Appends to `new_nodes` the part of a state that is not interned: from `node` down, the ids of the
+    /// children of each new inner node, and the words of each new leaf.
+    pub fn describe_new_nodes(&self, node: usize, words: &[u64], ids: &[u32], new_nodes: &mut Vec<u64>) {
+        if let Some(leaf) = node.checked_sub(self.leaf_count) {
+            return new_nodes.extend(leaf_key(words, leaf));
+        }
+        new_nodes.push(pair(ids[2 * node], ids[2 * node + 1]));
+        for child in [2 * node, 2 * node + 1].into_iter().filter(|&child| ids[child] == NEW_NODE) {
+            self.describe_new_nodes(child, words, ids, new_nodes);
+        }
+    }
+
+    /// Interns the descendants of an inner node, which `describe_new_nodes` has put at the start of
+    /// `new_nodes`, and consumes them. Returns the ids of its children.
+    pub fn intern_new_nodes(&mut self, node: usize, new_nodes: &mut &[u64]) -> u64 {
+        let (left, right) = unpair(new_nodes[0]);
+        *new_nodes = &new_nodes[1..];
+        let [left, right] = [(2 * node, left), (2 * node + 1, right)].map(|(child, id)| {
+            if id != NEW_NODE {
+                id
+            } else if let Some(leaf) = child.checked_sub(self.leaf_count) {
+                let key = leaf_key(new_nodes, 0);
+                *new_nodes = &new_nodes[LEAF_WORDS..];
+                self.leaves[leaf].intern(key).0
+            } else {
+                let children = self.intern_new_nodes(child, new_nodes);
+                self.inner[child - 2].intern(children).0
+            }
+        });
+        pair(left, right)
+    }
+
+    /// Returns the root of the state in `words`. `None` means that a node is not interned, so the state is
+    /// new.
+    pub fn find_root(&self, words: &[u64]) -> Option<u64> {
+        if self.leaf_count == 0 {
+            return Some(words[0]);
+        }
+        let mut ids = vec![0u32; self.node_count()];
+        for node in (2..self.node_count()).rev() {
+            ids[node] = self.find_node(node, words, &ids)?;
+        }
+        Some(pair(ids[2], ids[3]))
+    }
+
+    /// Returns the number of the state in `words`, if it is stored.
+    pub fn find(&self, words: &[u64]) -> Option<u32> {
+        self.roots.find(self.find_root(words)?)
+    }
+
+    /// Interns the nodes of the state in `words` and returns its root. `ids` is scratch space for one tree.
+    pub fn compress(&mut self, words: &[u64], ids: &mut [u32]) -> u64 {
+        if self.leaf_count == 0 {
+            return words[0];
+        }
+        for node in (2..self.node_count()).rev() {
+            ids[node] = if node >= self.leaf_count {
+                let leaf = node - self.leaf_count;
+                self.leaves[leaf].intern(leaf_key(words, leaf)).0
+            } else {
+                self.inner[node - 2].intern(pair(ids[2 * node], ids[2 * node + 1])).0
+            };
+        }
+        pair(ids[2], ids[3])
+    }
+
+    /// Stores a state by its root. Returns its number, and whether it is new.
+    pub fn insert_root(&mut self, root: u64) -> (u32, bool) {
+        self.roots.intern(root)
+    }
+
+    /// Stores roots that are known to be new and distinct.
+    pub fn append(&mut self, roots: &[u64]) {
+        self.roots.append(roots);
+    }
+
+    /// Stores the state in `words`. Returns its number, and whether it is new.
+    pub fn insert(&mut self, words: &[u64]) -> (u32, bool) {
+        let root = self.compress(words, &mut vec![0; self.node_count()]);
+        self.insert_root(root)
+    }
+
+    /// Returns the number of keys in each table.
+    pub fn sizes(&self) -> Vec<usize> {
+        let leaves = self.leaves.iter().map(Interner::len);
+        leaves.chain(self.inner.iter().map(Interner::len)).chain([self.roots.len()]).collect()
+    }
+
+    /// Writes the keys added since the tables had the sizes `written`, or appends the keys read from the
+    /// record.
+    pub fn serialize(&mut self, written: &[usize], record: &mut Record) {
+        let (leaves, others) = written.split_at(self.leaves.len());
+        let (inner, roots) = others.split_at(self.inner.len());
+        self.leaves.iter_mut().zip(leaves).for_each(|(table, &written)| table.serialize(written, record));
+        self.inner.iter_mut().zip(inner).for_each(|(table, &written)| table.serialize(written, record));
+        self.roots.serialize(roots[0], record);
+    }
+
+    /// Re-encodes all states in another layout. They keep their numbers.
+    pub fn relayout(&mut self, from: &Layout, to: &Layout) {
+        let mut roots = std::mem::take(&mut self.roots);
+        let old_store = std::mem::replace(self, Store::new(to));
+        let (mut old, mut new) = (vec![0; from.words], vec![0; to.words]);
+        let (mut old_ids, mut new_ids) = (vec![0; old_store.node_count()], vec![0; self.node_count()]);
+        let mut previous = vec![0; to.words];
+        // Consecutive states differ in few slots, so only those are copied, and only their nodes interned.
+        let mut reencode = |root: u64| {
+            old_store.visit_changes(root, &mut old_ids, &mut |position, word| {
+                let mut changed = std::mem::replace(&mut old[position], word) ^ word;
+                while changed != 0 {
+                    let slot = from.owners[position][changed.trailing_zeros() as usize] as usize;
+                    let field = from.fields[slot];
+                    changed &= !(field.mask << field.shift);
+                    to.fields[slot].set(&mut new, field.get(&old));
+                }
+            });
+            self.compress_changes(&new, &mut previous, &mut new_ids)
+        };
+        if roots.archived() == 0 {
+            roots.map_roots(reencode);
+        } else {
+            let mut copy = roots.new_sibling();
+            (0..roots.len() as u32).for_each(|index| copy.push_copy(reencode(roots.key(index)), &roots));
+            roots = copy;
+        }
+        self.roots = roots;
+    }
+
+    /// Like `compress`, if `ids` are those of the state in `previous`. Makes `words` the previous state.
+    fn compress_changes(&mut self, words: &[u64], previous: &mut [u64], ids: &mut [u32]) -> u64 {
+        if self.leaf_count == 0 {
+            return words[0];
+        }
+        for node in (2..self.node_count()).rev() {
+            if let Some(leaf) = node.checked_sub(self.leaf_count) {
+                let key = leaf_key(words, leaf);
+                if key != leaf_key(previous, leaf) {
+                    previous[leaf * LEAF_WORDS..][..LEAF_WORDS].copy_from_slice(&key);
+                    ids[node] = self.leaves[leaf].intern(key).0;
+                }
+            } else {
+                let (table, key) = (&mut self.inner[node - 2], pair(ids[2 * node], ids[2 * node + 1]));
+                if key != table.key(ids[node]) {
+                    ids[node] = table.intern(key).0;
+                }
+            }
+        }
+        pair(ids[2], ids[3])
+    }
+}
+
+/// Removes the items from index `first` on that are flagged in `duplicates`. Works in place, because memory
+/// is short.
+fn remove_flagged<T: Copy>(items: &mut Vec<T>, first: usize, duplicates: &[bool]) {
+    let mut end = first;
+    for index in (first..items.len()).filter(|index| !duplicates[index - first]) {
+        items[end] = items[index];
+        end += 1;
+    }
+    items.truncate(end);
+}
+
+#[inline]
+fn leaf_key(words: &[u64], leaf: usize) -> LeafKey {
+    [words[LEAF_WORDS * leaf], words[LEAF_WORDS * leaf + 1]]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::layout::Fit;
+    use crate::model::rules::RuleSet;
+
+    /// A cheap pseudo-random generator.
+    fn random(seed: &mut u64) -> u32 {
+        *seed = hash(*seed + 1);
+        (*seed >> 40) as u32
+    }
+
+    fn states(rules: &RuleSet, count: usize, seed: &mut u64) -> Vec<Vec<u32>> {
+        (0..count).map(|_| rules.slots.iter().map(|slot| random(seed) % slot.size).collect()).collect()
+    }
+
+    fn values(store: &Store, layout: &Layout, index: u32) -> Vec<u32> {
+        let (mut words, mut ids) = (vec![0; layout.words], vec![0; store.node_count()]);
+        store.decompress(store.root(index), &mut words, &mut ids);
+        layout.decode(&words)
+    }
+
+    /// Stores random states while slots grow and new ones appear, and reads every state back after each
+    /// change.
+    #[test]
+    fn states_survive_layout_changes() {
+        let mut seed = 7;
+        let mut rules = RuleSet::default();
+        for _ in 0..6 {
+            rules.add_slot(false);
+        }
+        let mut layout = Layout::new(&rules, 6);
+        let mut store = Store::new(&layout);
+        let mut expected: Vec<Vec<u32>> = Vec::new();
+        for round in 0..200 {
+            let slot = if round % 2 == 0 { rules.add_slot(round % 4 == 0) } else { random(&mut seed) % 6 };
+            let limit = if rules.slots[slot as usize].boolean { 2 } else { 40 };
+            rules.grow_slot(slot, (rules.slots[slot as usize].size * 2).min(limit));
+            if layout.extend(&rules) == Fit::Outgrown {
+                let new_layout = Layout::new(&rules, 6);
+                store.relayout(&layout, &new_layout);
+                layout = new_layout;
+            }
+            for state in states(&rules, 8, &mut seed) {
+                let mut words = vec![0; layout.words];
+                layout.encode(&state, &mut words);
+                let (number, is_new) = store.insert(&words);
+                assert_eq!(store.find(&words), Some(number));
+                assert_eq!(is_new, number as usize == expected.len());
+                if is_new {
+                    expected.push(state);
+                }
+            }
+            for (index, state) in expected.iter().enumerate() {
+                let mut padded = state.clone();
+                padded.resize(rules.slots.len(), 0);
+                assert_eq!(values(&store, &layout, index as u32), padded, "round {round}, state {index}");
+            }
+        }
+        assert!(!layout.is_flat(), "the test must reach trees");
+    }
+
+    #[test]
+    fn appended_keys_are_found_through_every_growth_of_the_index() {
+        let mut table = Interner::default();
+        table.threads = 3;
+        let keys: Vec<u64> = (0..300_000).map(|number| hash(number) >> 8).collect();
+        for chunk in keys.chunks(777) {
+            assert!(chunk.iter().all(|&key| table.find(key).is_none()));
+            table.append(chunk);
+        }
+        assert!(keys.iter().enumerate().all(|(number, &key)| table.find(key) == Some(number as u32)));
+    }
+}

@@ -1,0 +1,68 @@
+//! Partitioning of states among the workers of a cluster, by Zobrist hashing.
+//!
+//! The owner must not depend on node ids, which differ between stores, or on the layout, which changes. So
+//! each bit of each slot has a random number, and the hash of a state is the XOR of the numbers of its set
+//! bits. The hash is cached for each tree node.
+
+use super::{Store, hash, pair, unpair};
+use crate::model::layout::{LEAF_WORDS, Layout};
+
+/// The Zobrist hashes of the nodes of one store.
+#[derive(Default)]
+pub struct Partitioner {
+    /// Indexed by byte position in a state and by byte value.
+    byte_hashes: Vec<[u32; 256]>,
+    /// Indexed by tree node and by id.
+    node_hashes: Vec<Vec<u32>>,
+}
+
+impl Partitioner {
+    /// Computes the hashes of new slots and nodes.
+    pub fn update(&mut self, store: &Store, layout: &Layout) {
+        self.byte_hashes = vec![[0; 256]; layout.words * 8];
+        for (slot, field) in layout.fields.iter().enumerate() {
+            for bit in 0..field.mask.count_ones() {
+                let position = (field.word * 64 + u32::from(field.shift) + bit) as usize;
+                let random = hash(pair(slot as u32, bit)) as u32;
+                let bytes_with_bit = (0..256).filter(|byte| byte >> (position % 8) & 1 == 1);
+                bytes_with_bit.for_each(|byte| self.byte_hashes[position / 8][byte] ^= random);
+            }
+        }
+        self.node_hashes.resize(store.node_count(), Vec::new());
+        for node in (2..store.node_count()).rev() {
+            let old_count = self.node_hashes[node].len();
+            let hashes: Vec<u32> = if let Some(leaf) = node.checked_sub(store.leaf_count) {
+                store.leaves[leaf].keys()[old_count..]
+                    .iter()
+                    .map(|key| self.hash_words(leaf * LEAF_WORDS, key))
+                    .collect()
+            } else {
+                store.inner[node - 2].keys()[old_count..]
+                    .iter()
+                    .map(|&key| self.hash_node(node, key))
+                    .collect()
+            };
+            self.node_hashes[node].extend(hashes);
+        }
+    }
+
+    /// Returns the owner of a state, in `0..owners`.
+    #[inline]
+    pub fn owner_of(&self, root: u64, owners: usize) -> usize {
+        let digest =
+            if self.node_hashes.is_empty() { self.hash_words(0, &[root]) } else { self.hash_node(1, root) };
+        (((hash(u64::from(digest)) >> 32) * owners as u64) >> 32) as usize
+    }
+
+    fn hash_words(&self, first: usize, words: &[u64]) -> u32 {
+        let byte_hashes = words.iter().flat_map(|word| word.to_le_bytes());
+        byte_hashes
+            .zip(&self.byte_hashes[first * 8..])
+            .fold(0, |digest, (byte, table)| digest ^ table[usize::from(byte)])
+    }
+
+    fn hash_node(&self, node: usize, children: u64) -> u32 {
+        let (left, right) = unpair(children);
+        self.node_hashes[2 * node][left as usize] ^ self.node_hashes[2 * node + 1][right as usize]
+    }
+}

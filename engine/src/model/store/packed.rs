@@ -1,0 +1,125 @@
+//! A batch of states in a form that can be sent from one store to another.
+//!
+//! The states stay tree-compressed, so each shared node is sent once and looked up once on arrival.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::{LeafKey, Store, pair, unpair};
+use crate::model::layout::{Field, LEAF_WORDS, Layout};
+use crate::util::hashing::FastMap;
+
+/// A self-contained sequence of states.
+#[derive(Serialize, Deserialize)]
+pub struct PackedStates {
+    fields: Vec<Field>,
+    words: usize,
+    /// As in `Store`, but with ids that are local to the batch.
+    leaves: Vec<Vec<LeafKey>>,
+    inner: Vec<Vec<(u32, u32)>>,
+    roots: Vec<(u32, u32)>,
+}
+
+impl PackedStates {
+    pub fn new(store: &Store, layout: &Layout, roots: impl IntoIterator<Item = u64>) -> PackedStates {
+        let mut batch = PackedStates {
+            fields: layout.fields.clone(),
+            words: layout.words,
+            leaves: vec![Vec::new(); store.leaves.len()],
+            inner: vec![Vec::new(); store.inner.len()],
+            roots: Vec::new(),
+        };
+        let mut local_ids = vec![FastMap::default(); store.node_count()];
+        for root in roots {
+            let root = if layout.is_flat() {
+                unpair(root)
+            } else {
+                batch.pack_children(1, root, store, &mut local_ids)
+            };
+            batch.roots.push(root);
+        }
+        batch
+    }
+
+    /// Packs the children of a node and returns their local ids. `local_ids` maps store ids to local ids, per
+    /// node.
+    fn pack_children(
+        &mut self,
+        node: usize,
+        children: u64,
+        store: &Store,
+        local_ids: &mut [FastMap<u32, u32>],
+    ) -> (u32, u32) {
+        let mut pack = |node: usize, id: u32| {
+            if let Some(&local_id) = local_ids[node].get(&id) {
+                return local_id;
+            }
+            if let Some(leaf) = node.checked_sub(store.leaf_count) {
+                self.leaves[leaf].push(store.leaves[leaf].key(id));
+            } else {
+                let children = self.pack_children(node, store.inner[node - 2].key(id), store, local_ids);
+                self.inner[node - 2].push(children);
+            }
+            let local_id = local_ids[node].len() as u32;
+            local_ids[node].insert(id, local_id);
+            local_id
+        };
+        let (left, right) = unpair(children);
+        (pack(2 * node, left), pack(2 * node + 1, right))
+    }
+
+    pub fn len(&self) -> usize {
+        self.roots.len()
+    }
+
+    /// Returns the values of one state, for the slots that existed when it was packed.
+    pub fn values(&self, index: usize) -> Vec<u32> {
+        let (left, right) = self.roots[index];
+        let mut words = vec![pair(left, right); self.words];
+        let mut ids = vec![0, 0, left, right];
+        for (node, table) in self.inner.iter().enumerate() {
+            let (left, right) = table[ids[node + 2] as usize];
+            ids.extend([left, right]);
+        }
+        for ((table, &id), words) in
+            self.leaves.iter().zip(&ids[self.leaves.len()..]).zip(words.chunks_mut(LEAF_WORDS))
+        {
+            words.copy_from_slice(&table[id as usize]);
+        }
+        self.fields.iter().map(|field| field.get(&words)).collect()
+    }
+
+    /// Interns the nodes in `store`, and returns the roots that the states in `range` have there.
+    pub fn unpack(&self, range: Range<usize>, store: &mut Store, layout: &Layout) -> Vec<u64> {
+        if !layout.is_compatible_with(&self.fields, self.words) {
+            let (mut words, mut ids) = (vec![0; layout.words], vec![0; store.node_count()]);
+            let reencode = |index: usize| {
+                layout.encode(&self.values(index), &mut words);
+                store.compress(&words, &mut ids)
+            };
+            return range.map(reencode).collect();
+        }
+        let roots = self.roots[range].iter();
+        if layout.is_flat() {
+            return roots.map(|&(high, low)| pair(high, low)).collect();
+        }
+        let mut ids = vec![Vec::new(); store.node_count()];
+        for node in (2..store.node_count()).rev() {
+            ids[node] = if let Some(leaf) = node.checked_sub(store.leaf_count) {
+                store.leaves[leaf].intern_all(&self.leaves[leaf]).map(|(id, _)| id).collect()
+            } else {
+                let keys: Vec<u64> =
+                    self.inner[node - 2].iter().map(|children| to_store_key(node, children, &ids)).collect();
+                store.inner[node - 2].intern_all(&keys).map(|(id, _)| id).collect()
+            };
+        }
+        roots.map(|children| to_store_key(1, children, &ids)).collect()
+    }
+}
+
+/// Translates a pair of local child ids to store ids.
+#[inline]
+fn to_store_key(node: usize, &(left, right): &(u32, u32), ids: &[Vec<u32>]) -> u64 {
+    pair(ids[2 * node][left as usize], ids[2 * node + 1][right as usize])
+}

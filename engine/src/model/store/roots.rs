@@ -1,0 +1,195 @@
+//! The roots of all states, by state number. When memory is short, the oldest ones are spilled to disk.
+
+use std::io;
+use std::path::Path;
+
+use super::archive::DiskArchive;
+use super::interner::Interner;
+use crate::util::large_pages::lower_mmap_threshold;
+use crate::util::records::Record;
+
+/// The number of roots spilled at a time while an archive is being copied.
+const COPY_SPILL_ROOTS: usize = 1 << 23;
+/// Bytes per root to test whether it is on disk: its index in sorted order, and the result.
+const DEDUPLICATION_BYTES: usize = size_of::<u32>() + size_of::<bool>();
+
+#[derive(Default)]
+pub struct Roots {
+    /// The newest roots, which are in memory.
+    recent: Interner<u64>,
+    archive: Option<DiskArchive>,
+    /// See `Roots::deduplicated`.
+    deduplicated: usize,
+}
+
+pub const DISK_ACCESSIBLE: &str = "the search's temporary files are accessible";
+
+impl Roots {
+    /// Enables spilling to temporary files in `folder`.
+    pub fn enable_spilling(&mut self, folder: &Path) -> io::Result<()> {
+        self.archive = Some(DiskArchive::new(folder)?);
+        lower_mmap_threshold();
+        Ok(())
+    }
+
+    /// Returns an empty table that can spill if this one can.
+    pub fn new_sibling(&self) -> Roots {
+        let archive = self.archive.as_ref().map(|archive| archive.new_sibling().expect(DISK_ACCESSIBLE));
+        Roots { archive, ..Roots::default() }
+    }
+
+    /// Has this many threads rebuild the index, unless roots can spill and must often be removed.
+    pub fn set_thread_count(&mut self, threads: usize) {
+        self.recent.threads = if self.can_spill() { 1 } else { threads };
+    }
+
+    pub fn can_spill(&self) -> bool {
+        self.archive.is_some()
+    }
+
+    /// Returns the number of roots on disk.
+    pub fn archived(&self) -> usize {
+        self.archive.as_ref().map_or(0, DiskArchive::len)
+    }
+
+    pub fn len(&self) -> usize {
+        self.archived() + self.recent.len()
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.recent.bytes()
+    }
+
+    /// Returns the bytes that `count` more roots may add, plus the bytes needed to deduplicate the present
+    /// ones.
+    pub fn bytes_needed(&self, count: usize) -> usize {
+        self.recent.bytes_needed(count) + self.len().saturating_sub(self.deduplicated) * DEDUPLICATION_BYTES
+    }
+
+    #[inline]
+    pub fn key(&self, number: u32) -> u64 {
+        match (number as usize).checked_sub(self.archived()) {
+            Some(recent) => self.recent.key(recent as u32),
+            None => self.read_archived(number),
+        }
+    }
+
+    #[cold]
+    fn read_archived(&self, number: u32) -> u64 {
+        let mut root = [0];
+        self.archive
+            .iter()
+            .for_each(|archive| archive.read(number as usize, &mut root).expect(DISK_ACCESSIBLE));
+        root[0]
+    }
+
+    #[inline]
+    pub fn prefetch_index(&self, hash: u64) {
+        self.recent.prefetch_index(hash);
+    }
+
+    #[inline]
+    pub fn prefetch_key(&self, hash: u64) -> bool {
+        self.recent.prefetch_key(hash)
+    }
+
+    /// Returns whether the root is in memory.
+    #[inline]
+    pub fn is_recent(&self, root: u64, hash: u64) -> bool {
+        self.recent.find_hashed(root, hash).is_some()
+    }
+
+    /// Returns the number of a root. Falls back to a slow linear scan of the roots on disk.
+    #[inline]
+    pub fn find(&self, root: u64) -> Option<u32> {
+        match self.recent.find(root) {
+            Some(number) => Some(number + self.archived() as u32),
+            None if self.archived() == 0 => None,
+            None => (0..self.archived() as u32).find(|&number| self.read_archived(number) == root),
+        }
+    }
+
+    /// Interns a root that is not on disk. Returns its number, and whether it is new.
+    pub fn intern(&mut self, root: u64) -> (u32, bool) {
+        let (number, is_new) = self.recent.intern(root);
+        self.deduplicated = self.len();
+        (number + self.archived() as u32, is_new)
+    }
+
+    /// Interns roots that are not on disk. Returns for each whether it is new.
+    pub fn intern_all(&mut self, roots: &[u64]) -> Vec<bool> {
+        let are_new = self.recent.intern_all(roots).map(|(_, is_new)| is_new).collect();
+        self.deduplicated = self.len();
+        are_new
+    }
+
+    /// Adds distinct roots that are not in memory.
+    pub fn append(&mut self, roots: &[u64]) {
+        self.recent.append(roots);
+        if self.archived() == 0 {
+            self.deduplicated = self.len();
+        }
+    }
+
+    /// Returns the number of leading roots that are known to be distinct. Later ones may also be on disk.
+    pub fn deduplicated(&self) -> usize {
+        self.deduplicated
+    }
+
+    /// Returns, for each root that is not deduplicated yet, whether it is also on disk.
+    pub fn find_duplicates(&self) -> io::Result<Vec<bool>> {
+        let unchecked = &self.recent.keys()[self.deduplicated() - self.archived()..];
+        self.archive.as_ref().map_or_else(|| Ok(Vec::new()), |archive| archive.contains(unchecked))
+    }
+
+    /// Removes the roots from number `first` on that are flagged in `duplicates`. All roots are then
+    /// distinct.
+    pub fn remove_duplicates(&mut self, first: usize, duplicates: &[bool]) {
+        if duplicates.contains(&true) {
+            self.recent.remove_duplicates(first - self.archived(), duplicates);
+        }
+        self.deduplicated = self.len();
+    }
+
+    /// Moves the roots before number `end` to disk. They must be deduplicated.
+    pub fn spill(&mut self, end: usize) -> io::Result<()> {
+        let count = end.saturating_sub(self.archived());
+        if let Some(archive) = &mut self.archive {
+            self.recent.drain_front(count, |roots| archive.add(roots))?;
+        }
+        Ok(())
+    }
+
+    /// Appends the next root of a copy of `source`, and spills the same states as `source` has on disk.
+    pub fn push_copy(&mut self, root: u64, source: &Roots) {
+        self.append(&[root]);
+        if self.len() == source.archived()
+            || (self.len() < source.archived() && self.recent.len() == COPY_SPILL_ROOTS)
+        {
+            self.spill(self.len()).expect("the disk has space for a copy of the archive");
+        }
+        self.deduplicated = source.deduplicated;
+    }
+
+    /// Replaces every root by its image under `map`, which must be injective. All roots must be in memory.
+    pub fn map_roots(&mut self, map: impl FnMut(u64) -> u64) {
+        self.recent.map_keys(map);
+    }
+
+    /// Reads all roots back into memory.
+    pub fn load_into_memory(&mut self) -> io::Result<()> {
+        let Some(archive) = self.archive.take() else { return Ok(()) };
+        let mut roots = vec![0; archive.len()];
+        archive.read(0, &mut roots)?;
+        let recent = std::mem::take(&mut self.recent);
+        self.recent.append(&roots);
+        self.recent.append(recent.keys());
+        Ok(())
+    }
+
+    /// Writes the roots from number `written` on, or appends the roots read from the record.
+    pub fn serialize(&mut self, written: usize, record: &mut Record) {
+        self.recent.serialize(written - self.archived(), record);
+        record.serialize_number(&mut self.deduplicated);
+    }
+}

@@ -1,0 +1,149 @@
+//! The lossy operation cache (computed table) of the MDD.
+
+use crate::util::large_pages::advise_huge_pages;
+
+/// A cached operation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[repr(u32)]
+pub enum Op {
+    Union = 1,
+    Difference,
+    Intersection,
+    Image,
+    /// No state of the set satisfies the relation.
+    Unsatisfiable,
+    // The remaining operations also depend on the current steps and probes.
+    Successors,
+    Enabled,
+    Saturate,
+    /// All probes have been run on the set, from the given position.
+    Probed,
+}
+
+impl Op {
+    fn depends_on_rules(self) -> bool {
+        self as u32 >= Op::Successors as u32
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+struct CacheEntry {
+    op: u32,
+    a: u32,
+    b: u32,
+    result: u32,
+}
+
+const INITIAL_ENTRIES: usize = 1 << 14;
+/// One gigabyte.
+const MAX_ENTRIES: usize = 1 << 26;
+
+/// Direct-mapped: a new result overwrites an old one.
+pub struct Cache {
+    entries: Vec<CacheEntry>,
+    inserted: usize,
+    /// Incremented whenever the rules change.
+    generation: u32,
+    /// The last generation in which saturation reached a fixpoint; 0 if there is none, or positions have
+    /// changed since.
+    fixpoint_generation: u32,
+    max_entries: usize,
+}
+
+fn allocate_entries(count: usize) -> Vec<CacheEntry> {
+    let entries = vec![CacheEntry::default(); count];
+    advise_huge_pages(&entries);
+    entries
+}
+
+impl Cache {
+    /// Creates a cache that grows to at most `bytes`.
+    pub fn new(bytes: usize) -> Cache {
+        let max_entries = (bytes / size_of::<CacheEntry>()).clamp(INITIAL_ENTRIES, MAX_ENTRIES);
+        Cache {
+            entries: allocate_entries(INITIAL_ENTRIES),
+            inserted: 0,
+            generation: 0,
+            fixpoint_generation: 0,
+            max_entries,
+        }
+    }
+
+    #[inline]
+    fn key(&self, op: Op) -> u32 {
+        op as u32 | if op.depends_on_rules() { self.generation << 4 } else { 0 }
+    }
+
+    #[inline]
+    fn find(&self, key: u32, a: u32, b: u32) -> Option<u32> {
+        let entry = self.entries[self.bucket(key, a, b)];
+        (entry.op == key && entry.a == a && entry.b == b).then_some(entry.result)
+    }
+
+    #[inline]
+    fn bucket(&self, op: u32, a: u32, b: u32) -> usize {
+        let mixed = (u64::from(a) << 32 | u64::from(b))
+            .wrapping_add(u64::from(op).wrapping_mul(0xD6E8_FEB8_6659_FD93));
+        let hash = (mixed ^ (mixed >> 31)).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        (hash >> 24) as usize & (self.entries.len() - 1)
+    }
+
+    #[inline]
+    pub fn get(&self, op: Op, a: u32, b: u32) -> Option<u32> {
+        self.find(self.key(op), a, b)
+    }
+
+    /// Looks up a result from the generation of the last fixpoint.
+    pub fn get_at_fixpoint(&self, op: Op, a: u32, b: u32) -> Option<u32> {
+        if self.fixpoint_generation == 0 {
+            return None;
+        }
+        self.find(op as u32 | self.fixpoint_generation << 4, a, b)
+    }
+
+    #[inline]
+    pub fn put(&mut self, op: Op, a: u32, b: u32, result: u32) {
+        self.inserted += 1;
+        if self.inserted > self.entries.len() && self.entries.len() * 4 <= self.max_entries {
+            self.grow();
+        }
+        let op = self.key(op);
+        let bucket = self.bucket(op, a, b);
+        self.entries[bucket] = CacheEntry { op, a, b, result };
+    }
+
+    fn grow(&mut self) {
+        let old = std::mem::take(&mut self.entries);
+        self.entries = allocate_entries(old.len() * 4);
+        self.inserted = 0;
+        for entry in old.into_iter().filter(|entry| entry.op != 0) {
+            let bucket = self.bucket(entry.op, entry.a, entry.b);
+            self.entries[bucket] = entry;
+        }
+    }
+
+    /// Invalidates the results that depend on the rules.
+    pub fn invalidate_rules(&mut self) {
+        self.generation += 1;
+    }
+
+    /// Records that saturation has reached a fixpoint under the current rules.
+    pub fn mark_fixpoint(&mut self) {
+        self.fixpoint_generation = self.generation;
+    }
+
+    /// Invalidates all results that depend on positions, including those of the last fixpoint.
+    pub fn invalidate_positions(&mut self) {
+        self.fixpoint_generation = 0;
+        self.invalidate_rules();
+    }
+
+    pub fn clear(&mut self) {
+        self.entries.fill(CacheEntry::default());
+        self.inserted = 0;
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.entries.len() * size_of::<CacheEntry>()
+    }
+}

@@ -1,0 +1,291 @@
+//! Compiles decision trees to relations.
+
+use std::sync::Arc;
+
+use super::abort::AbortFlag;
+use super::order::VariableOrder;
+use super::product::{Product, ValueConstraint};
+use super::relation::{EMPTY_RELATION, Relation, Relations};
+use crate::model::rules::{Leaf, Node, NodeId, Observation, RuleSet, TreeKind};
+use crate::util::hashing::FastMap;
+
+/// The meaning of a state that satisfies a probe.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ProbeKind {
+    /// A footprint is missing.
+    CompiledGap,
+    /// A property is violated.
+    Violated,
+    /// A method raises.
+    Raised,
+    /// A goal is reached.
+    Reached,
+}
+
+impl ProbeKind {
+    /// Returns whether such a state ends a search.
+    pub fn is_failure(self) -> bool {
+        matches!(self, ProbeKind::Violated | ProbeKind::Raised)
+    }
+}
+
+/// A test that is run on every set of states: whether a tree has this kind of result in some state.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Probe {
+    pub kind: ProbeKind,
+    pub tree: u32,
+    /// The alternative conditions under which it does.
+    pub conditions: Vec<ProbeCondition>,
+}
+
+/// One path of a tree that a probe tests for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ProbeCondition {
+    /// The picks on the path.
+    pub picks: Vec<u32>,
+    /// The guard of the path.
+    pub relation: Relation,
+    /// `None` for a gap.
+    pub id: Option<FootprintId>,
+}
+
+/// Identifies a footprint independently of the variable order: its tree, its leaf, and the number of defined
+/// entries of its blind updates.
+pub type FootprintId = (u32, NodeId, usize);
+
+/// One compiled footprint.
+#[derive(Debug)]
+pub struct CompiledPath {
+    pub leaf: Leaf,
+    pub picks: Vec<u32>,
+    /// The condition under which it applies.
+    pub guard: Relation,
+    /// The guard together with the effects. Properties have no effects.
+    pub transition: Relation,
+    pub id: FootprintId,
+}
+
+/// One compiled decision tree.
+#[derive(Default, Clone)]
+pub struct CompiledTree {
+    /// The number of footprints that the tree had when it was compiled; `None` if it must be compiled.
+    footprints: Option<u32>,
+    table_sizes: TableSizes,
+    uses_groups: bool,
+    uses_updates: bool,
+    pub paths: Vec<Arc<CompiledPath>>,
+    pub gaps: Vec<CompiledGap>,
+    node_cache: NodeCache,
+}
+
+/// The states in which a tree has no footprint.
+#[derive(Clone)]
+pub struct CompiledGap {
+    /// The picks on the path to the gap.
+    pub picks: Vec<u32>,
+    /// The guard of the gap.
+    pub relation: Relation,
+    /// The guard split by the missing group sizes, where those can be enumerated. Each part gives one query.
+    pub parts: Vec<Relation>,
+}
+
+/// The compiled nodes of a tree, most of which the next compilation reuses.
+#[derive(Default, Clone)]
+struct NodeCache {
+    paths: FastMap<NodeId, Arc<CompiledPath>>,
+    /// Each with the number of children that its node had.
+    gaps: FastMap<NodeId, (usize, CompiledGap)>,
+}
+
+/// The sizes of the tables, other than the trees, that compiled relations depend on.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+pub struct TableSizes {
+    /// The total number of slots in groups.
+    members: usize,
+    /// The total number of defined entries of blind updates.
+    updates: usize,
+}
+
+impl TableSizes {
+    pub fn of(rules: &RuleSet) -> TableSizes {
+        TableSizes {
+            members: rules.groups.iter().map(|group| group.slots.len()).sum(),
+            updates: rules.operators.iter().map(|operator| operator.defined_count()).sum(),
+        }
+    }
+}
+
+impl CompiledTree {
+    pub fn is_current(&self, rules: &RuleSet, tree: u32, table_sizes: &TableSizes) -> bool {
+        self.footprints == Some(rules.forest.trees[tree as usize].footprints) && self.is_valid(table_sizes)
+    }
+
+    /// Returns whether the cached nodes are still valid.
+    fn is_valid(&self, table_sizes: &TableSizes) -> bool {
+        let groups_grew = self.uses_groups && self.table_sizes.members != table_sizes.members;
+        let updates_grew = self.uses_updates && self.table_sizes.updates != table_sizes.updates;
+        !(groups_grew || updates_grew)
+    }
+}
+
+/// Recompiles the changed parts of a tree. If aborted, the tree keeps its old paths and stays outdated.
+///
+/// For a mapping, abstract slot `s` is written to slot `abstract_base + 2 * s`.
+pub fn compile(
+    compiled: &mut CompiledTree,
+    rules: &RuleSet,
+    order: &VariableOrder,
+    relations: &mut Relations,
+    abort: &AbortFlag,
+    tree: u32,
+    abstract_base: Option<u32>,
+) {
+    let table_sizes = TableSizes::of(rules);
+    if !compiled.is_valid(&table_sizes) {
+        (compiled.node_cache, compiled.footprints) = (NodeCache::default(), None);
+    }
+    let node_cache = std::mem::take(&mut compiled.node_cache);
+    let footprints = Some(rules.forest.trees[tree as usize].footprints);
+    let output = CompiledTree { footprints, table_sizes, node_cache, ..CompiledTree::default() };
+    let (observed, picks) = (Vec::new(), Vec::new());
+    let mut compiler =
+        Compiler { rules, order, relations, abort, tree, abstract_base, observed, picks, output };
+    compiler.visit(rules.forest.trees[tree as usize].root);
+    let output = compiler.output;
+    if !abort.is_aborted() {
+        *compiled = output;
+    } else {
+        (compiled.node_cache, compiled.table_sizes) = (output.node_cache, table_sizes);
+        compiled.uses_groups |= output.uses_groups;
+        compiled.uses_updates |= output.uses_updates;
+        compiled.footprints = None;
+    }
+}
+
+struct Compiler<'c> {
+    rules: &'c RuleSet,
+    order: &'c VariableOrder,
+    relations: &'c mut Relations,
+    abort: &'c AbortFlag,
+    tree: u32,
+    abstract_base: Option<u32>,
+    /// The observations on the path to the current node.
+    observed: Vec<(Observation, ValueConstraint)>,
+    picks: Vec<u32>,
+    output: CompiledTree,
+}
+
+impl Compiler<'_> {
+    fn visit(&mut self, node: NodeId) {
+        if self.abort.is_aborted() {
+            return;
+        }
+        match self.rules.forest.node(node) {
+            Node::Unknown => self.add_gap(node, 0),
+            Node::Leaf(Leaf::Disabled) => {}
+            Node::Leaf(leaf) => self.add_leaf(node, leaf),
+            Node::Choose { children } => {
+                for (pick, &child) in self.rules.forest.choices(children).iter().enumerate() {
+                    self.picks.push(pick as u32);
+                    self.visit(child);
+                    self.picks.pop();
+                }
+            }
+            Node::Observe { observation, children, .. } => {
+                self.output.uses_groups |=
+                    matches!(observation, Observation::Size(_) | Observation::Next { .. });
+                let mut known_values = Vec::new();
+                for (value, &child) in self.rules.forest.choices(children).iter().enumerate() {
+                    if child != 0 {
+                        known_values.push(value as u32);
+                        self.observed.push((observation, ValueConstraint::Is(value as u32)));
+                        self.visit(child);
+                        self.observed.pop();
+                    }
+                }
+                let is_boolean =
+                    matches!(observation, Observation::Slot(slot) if self.rules.slots[slot as usize].boolean);
+                if !(is_boolean && known_values.len() == 2) {
+                    let count = known_values.len();
+                    self.observed.push((observation, ValueConstraint::NotAmong(known_values)));
+                    self.add_gap(node, count);
+                    self.observed.pop();
+                }
+            }
+        }
+    }
+
+    fn add_gap(&mut self, node: NodeId, child_count: usize) {
+        let cached =
+            self.output.node_cache.gaps.get(&node).filter(|known_values| known_values.0 == child_count);
+        let gap = cached.map(|known_values| known_values.1.clone()).unwrap_or_else(|| self.new_gap());
+        self.output.node_cache.gaps.insert(node, (child_count, gap.clone()));
+        if gap.relation != EMPTY_RELATION {
+            self.output.gaps.push(gap);
+        }
+    }
+
+    fn new_gap(&mut self) -> CompiledGap {
+        let product = Product::new(self.rules, self.order, &self.observed);
+        let relation = product.build_relation(self.relations, false);
+        let mut parts = vec![relation];
+        if let Some((Observation::Size(group), ValueConstraint::NotAmong(known_values))) =
+            self.observed.last()
+        {
+            let (group, known_values, last) = (*group, known_values, self.observed.len() - 1);
+            let max_size = self.rules.groups[group as usize].slots.len() as u32;
+            let sizes: Vec<u32> = (0..=max_size).filter(|size| !known_values.contains(size)).collect();
+            let mut observed = self.observed[..last].to_vec();
+            observed.push((Observation::Size(group), ValueConstraint::Is(0)));
+            parts = Product::new(self.rules, self.order, &observed).guards_by_size(self.relations, &sizes);
+        }
+        CompiledGap { picks: self.picks.clone(), relation, parts }
+    }
+
+    fn add_leaf(&mut self, node: NodeId, leaf: Leaf) {
+        let path = match self.output.node_cache.paths.get(&node) {
+            Some(cached) => Arc::clone(cached),
+            None => Arc::new(self.compile_path(node, leaf)),
+        };
+        self.output.uses_updates |= !self.updates(leaf).is_empty();
+        self.output.node_cache.paths.insert(node, Arc::clone(&path));
+        if path.guard != EMPTY_RELATION {
+            self.output.paths.push(path);
+        }
+    }
+
+    fn compile_path(&mut self, node: NodeId, leaf: Leaf) -> CompiledPath {
+        let mut product = Product::new(self.rules, self.order, &self.observed);
+        let guard = product.build_relation(self.relations, false);
+        let kind = self.rules.forest.trees[self.tree as usize].kind;
+        match (leaf, kind, self.abstract_base) {
+            (Leaf::Outcome(outcome), TreeKind::Step, _) => product.add_effects(outcome),
+            (Leaf::Outcome(outcome), TreeKind::Mapping, Some(base)) => {
+                let writes = self.rules.outcomes[outcome as usize].writes.iter();
+                for &(slot, value) in writes.filter(|write| self.order.contains(base + 2 * write.0)) {
+                    product.write_abstract(base + 2 * slot, value);
+                }
+            }
+            _ => {}
+        }
+        let transition = product.build_relation(self.relations, true);
+        let id = (self.tree, node, self.count_defined_updates(leaf));
+        CompiledPath { leaf, picks: self.picks.clone(), guard, transition, id }
+    }
+
+    /// Returns the blind updates of a leaf.
+    fn updates(&self, leaf: Leaf) -> &[u32] {
+        let is_step = self.rules.forest.trees[self.tree as usize].kind == TreeKind::Step;
+        match leaf {
+            Leaf::Outcome(outcome) if is_step => &self.rules.outcomes[outcome as usize].operators,
+            _ => &[],
+        }
+    }
+
+    fn count_defined_updates(&self, leaf: Leaf) -> usize {
+        self.updates(leaf)
+            .iter()
+            .map(|&operator| self.rules.operators[operator as usize].defined_count())
+            .sum()
+    }
+}

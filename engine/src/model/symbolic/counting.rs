@@ -1,0 +1,99 @@
+//! Exact counts of states and transitions.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::compile::CompiledPath;
+use super::mdd::{EMPTY, SetId, UNIT};
+use super::natural::Natural;
+use super::relation::{IDENTITY, Relation};
+use super::space::SymbolicSpace;
+use crate::model::rules::Leaf;
+
+impl SymbolicSpace {
+    /// Returns the number of states in a set.
+    pub fn count(&self, set: SetId) -> Natural {
+        let live = self.mdd.reachable(&[set]);
+        let mut counts = vec![Natural::default(); live.len()];
+        counts[UNIT as usize] = Natural::one();
+        for node in (2..=set).filter(|&node| live[node as usize]) {
+            if self.is_aborted() {
+                break;
+            }
+            let mut sum = Natural::default();
+            for &(_, child) in self.mdd.edges(node) {
+                sum.add(&counts[child as usize]);
+            }
+            counts[node as usize] = sum;
+        }
+        counts.swap_remove(set as usize)
+    }
+
+    /// Returns the number of transitions of `tree` from a set, and the number of states that enable it.
+    pub fn count_steps(&mut self, set: SetId, tree: u32) -> (Natural, Natural) {
+        let is_step = |path: &&Arc<CompiledPath>| matches!(path.leaf, Leaf::Outcome(_));
+        let paths: Vec<Arc<CompiledPath>> =
+            self.trees[tree as usize].paths.iter().filter(is_step).cloned().collect();
+        let (mut taken, mut enabled) = (Natural::default(), Natural::default());
+        let mut counter = Counter { space: self, totals: HashMap::new(), satisfying: HashMap::new() };
+        for path in &paths {
+            let count = counter.count_satisfying(set, path.guard);
+            if path.picks.is_empty() {
+                enabled.add(&count);
+            }
+            taken.add(&count);
+        }
+        // Footprints without choices are disjoint. Those with choices overlap, so count their union.
+        let mut with_choices = EMPTY;
+        for path in paths.iter().filter(|path| !path.picks.is_empty()) {
+            let selected = self.select(set, path.guard);
+            with_choices = self.union(with_choices, selected);
+        }
+        enabled.add(&self.count(with_choices));
+        (taken, enabled)
+    }
+}
+
+struct Counter<'s> {
+    space: &'s SymbolicSpace,
+    totals: HashMap<SetId, Natural>,
+    satisfying: HashMap<(SetId, Relation), Natural>,
+}
+
+impl Counter<'_> {
+    fn count_all(&mut self, set: SetId) -> Natural {
+        if set == EMPTY || set == UNIT {
+            return if set == UNIT { Natural::one() } else { Natural::default() };
+        }
+        if self.space.is_aborted() {
+            return Natural::default();
+        }
+        if let Some(cached) = self.totals.get(&set) {
+            return cached.clone();
+        }
+        let mut sum = Natural::default();
+        for index in 0..self.space.mdd.edge_count(set) {
+            sum.add(&self.count_all(self.space.mdd.edge(set, index).1));
+        }
+        self.totals.insert(set, sum.clone());
+        sum
+    }
+
+    fn count_satisfying(&mut self, set: SetId, relation: Relation) -> Natural {
+        if set == EMPTY || relation == IDENTITY {
+            return self.count_all(set);
+        }
+        if self.space.is_aborted() {
+            return Natural::default();
+        }
+        if let Some(cached) = self.satisfying.get(&(set, relation)) {
+            return cached.clone();
+        }
+        let mut sum = Natural::default();
+        self.space.for_each_admitted_edge(set, relation, |(_, child), next| {
+            sum.add(&self.count_satisfying(child, next));
+        });
+        self.satisfying.insert((set, relation), sum.clone());
+        sum
+    }
+}

@@ -1,0 +1,220 @@
+//! Preimage computation and backward saturation, restricted to a given set.
+//!
+//! A footprint determines the new value of a slot from the old one, but not the reverse. So the source set
+//! and the target set are traversed together, and each source value selects the child to follow in the
+//! target. Backward saturation works like forward saturation: steps that involve only the last slots come
+//! first.
+
+use std::hash::Hash;
+
+use super::mdd::{EMPTY, Edge, SetId};
+use super::order::END;
+use super::relation::{EMPTY_RELATION, IDENTITY, Relation};
+use super::space::SymbolicSpace;
+use crate::model::rules::Leaf;
+use crate::util::hashing::FastMap;
+
+impl SymbolicSpace {
+    /// Returns the states of `within` that have a non-stuttering step into `target`.
+    pub fn preimage(&mut self, within: SetId, target: SetId) -> SetId {
+        Preimage::new(self).under_all_steps(within, target, 0)
+    }
+
+    /// Like `preimage`, but only for the steps of one tree.
+    pub fn preimage_by_tree(&mut self, within: SetId, target: SetId, tree: u32) -> SetId {
+        let steps = self.step_relation(tree);
+        Preimage::new(self).under_relation(within, target, steps, false)
+    }
+
+    /// Returns the union of the relations of a tree's steps.
+    pub fn step_relation(&mut self, tree: u32) -> Relation {
+        let steps = self.trees[tree as usize].paths.iter();
+        let steps = steps.filter(|path| matches!(path.leaf, Leaf::Outcome(_))).map(|path| path.transition);
+        self.relations.sum(&self.mdd.order, steps.collect())
+    }
+
+    /// Returns the states of `within` that can reach its subset `goal` without leaving `within`.
+    pub fn states_reaching(&mut self, within: SetId, goal: SetId) -> SetId {
+        Preimage::new(self).closure(within, goal, 0)
+    }
+
+    /// Returns the child of `set` for a value at `position`, which must not be below the set's top node.
+    fn child_at(&self, set: SetId, position: u32, value: u32) -> SetId {
+        if self.mdd.position(set) != position {
+            return if value == 0 { set } else { EMPTY };
+        }
+        let edges = self.mdd.edges(set);
+        edges.binary_search_by_key(&value, |edge| edge.0).map_or(EMPTY, |index| edges[index].1)
+    }
+
+    /// Returns the edges of `set` at `position`, which must not be below the set's top node.
+    fn edges_at(&self, set: SetId, position: u32) -> Vec<Edge> {
+        if self.mdd.position(set) == position { self.mdd.edges(set).to_vec() } else { vec![(0, set)] }
+    }
+}
+
+/// The most entries in each memo table: a few hundred megabytes in all.
+const MAX_MEMO_ENTRIES: usize = 1 << 21;
+
+/// Memoised backward operations. The results are valid until the next garbage collection.
+pub struct Preimage<'s> {
+    pub space: &'s mut SymbolicSpace,
+    /// Keyed by source set, target set, relation, and whether an earlier slot has changed.
+    relation_memo: FastMap<(SetId, SetId, Relation, bool), SetId>,
+    /// Keyed by source set, target set and first position.
+    all_steps_memo: FastMap<(SetId, SetId, u32), SetId>,
+    closure_memo: FastMap<(SetId, SetId, u32), SetId>,
+}
+
+impl Preimage<'_> {
+    pub fn new(space: &mut SymbolicSpace) -> Preimage<'_> {
+        let (relation_memo, all_steps_memo, closure_memo) = Default::default();
+        Preimage { space, relation_memo, all_steps_memo, closure_memo }
+    }
+
+    /// Returns the states of `within` that `relation` changes into states of `target`. `has_changed` is true
+    /// if an earlier slot has already changed.
+    pub fn under_relation(
+        &mut self,
+        within: SetId,
+        target: SetId,
+        relation: Relation,
+        has_changed: bool,
+    ) -> SetId {
+        if within == EMPTY || target == EMPTY || relation == EMPTY_RELATION || self.space.is_aborted() {
+            return EMPTY;
+        }
+        if relation == IDENTITY {
+            return if has_changed { self.space.intersection(within, target) } else { EMPTY };
+        }
+        let key = (within, target, relation, has_changed);
+        if let Some(&cached) = self.relation_memo.get(&key) {
+            return cached;
+        }
+        let mut alignment = self.space.align(within, relation);
+        alignment.include(self.space.mdd.position(target));
+        let position = alignment.position;
+        let mut edges = Vec::new();
+        for index in 0..self.space.edge_count_at(within, &alignment) {
+            let (value, child) = self.space.edge_at(within, &alignment, index);
+            let mut sources = EMPTY;
+            for number in 0.. {
+                let Some(row) = self.space.row_at(relation, &alignment, value, number) else { break };
+                if sources != child && self.space.is_defined(row, child) {
+                    let target = self.space.child_at(target, position, row.after);
+                    let new_sources =
+                        self.under_relation(child, target, row.next, has_changed || row.after != value);
+                    sources = self.space.union(sources, new_sources);
+                }
+            }
+            if sources != EMPTY {
+                edges.push((value, sources));
+            }
+        }
+        let result = self.space.node_at(position, &edges);
+        self.space.check_node_limits();
+        memoize(&mut self.relation_memo, key, result)
+    }
+
+    /// Like `under_relation`, for all steps whose top position is `from` or later.
+    pub fn under_all_steps(&mut self, within: SetId, target: SetId, from: u32) -> SetId {
+        if within == EMPTY || target == EMPTY || self.space.is_aborted() {
+            return EMPTY;
+        }
+        let end = self.space.mdd.position(within).min(self.space.mdd.position(target));
+        let from = self.space.table.step_positions.first_from(from, end);
+        if from == END {
+            return EMPTY;
+        }
+        if let Some(&cached) = self.all_steps_memo.get(&(within, target, from)) {
+            return cached;
+        }
+        let mut edges = Vec::new();
+        for (value, child) in self.space.edges_at(within, from) {
+            let below = self.space.child_at(target, from, value);
+            let mut sources = self.under_all_steps(child, below, from + 1);
+            sources = self.add_cell_sources((from, value), child, sources, |space, after| {
+                space.child_at(target, from, after)
+            });
+            if sources != EMPTY {
+                edges.push((value, sources));
+            }
+        }
+        let result = self.space.node_at(from, &edges);
+        memoize(&mut self.all_steps_memo, (within, target, from), result)
+    }
+
+    /// Adds to `sources` the states of `child` from which a step of this cell leads into `targets(new
+    /// value)`.
+    fn add_cell_sources(
+        &mut self,
+        (position, value): (u32, u32),
+        child: SetId,
+        mut sources: SetId,
+        targets: impl Fn(&SymbolicSpace, u32) -> SetId,
+    ) -> SetId {
+        let count = self.space.table.cell(position, value).map_or(0, |cell| cell.steps.len());
+        for index in 0..count {
+            if sources == child {
+                break;
+            }
+            let row = self.space.table.cell(position, value).expect("it was there").steps[index];
+            if self.space.is_defined(row, child) {
+                let target = targets(self.space, row.after);
+                let new_sources = self.under_relation(child, target, row.next, row.after != value);
+                sources = self.space.union(sources, new_sources);
+            }
+        }
+        sources
+    }
+
+    /// Returns the backward closure of `goal` in `within`, under the steps whose top position is `from` or
+    /// later.
+    pub fn closure(&mut self, within: SetId, goal: SetId, from: u32) -> SetId {
+        if goal == EMPTY || goal == within || self.space.is_aborted() {
+            return goal;
+        }
+        let from = self.space.table.step_positions.first_from(from, self.space.mdd.position(within));
+        if from == END {
+            return goal;
+        }
+        if let Some(&cached) = self.closure_memo.get(&(within, goal, from)) {
+            return cached;
+        }
+        let all_edges = self.space.edges_at(within, from);
+        let mut goal_edges: Vec<Edge> = Vec::with_capacity(all_edges.len());
+        for &(value, child) in &all_edges {
+            let goal = self.space.child_at(goal, from, value);
+            goal_edges.push((value, self.closure(child, goal, from + 1)));
+        }
+        let mut has_grown = true;
+        while has_grown && !self.space.is_aborted() {
+            has_grown = false;
+            for (index, &(value, child)) in all_edges.iter().enumerate() {
+                let before = goal_edges[index].1;
+                let sources = self.add_cell_sources((from, value), child, before, |_, after| {
+                    goal_edges
+                        .binary_search_by_key(&after, |edge| edge.0)
+                        .map_or(EMPTY, |index| goal_edges[index].1)
+                });
+                if sources != before {
+                    goal_edges[index].1 = self.closure(child, sources, from + 1);
+                    has_grown = true;
+                }
+            }
+        }
+        goal_edges.retain(|edge| edge.1 != EMPTY);
+        let result = self.space.node_at(from, &goal_edges);
+        self.space.check_node_limits();
+        memoize(&mut self.closure_memo, (within, result, from), result);
+        memoize(&mut self.closure_memo, (within, goal, from), result)
+    }
+}
+
+fn memoize<K: Eq + Hash>(results: &mut FastMap<K, SetId>, key: K, result: SetId) -> SetId {
+    if results.len() == MAX_MEMO_ENTRIES {
+        results.clear();
+    }
+    results.insert(key, result);
+    result
+}

@@ -1,0 +1,395 @@
+//! Translates the observations and effects of one footprint to a relation, with one `Line` for each slot.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::order::VariableOrder;
+use super::relation::{
+    Continuation, EMPTY_RELATION, Effect, Guard, IDENTITY, Line, Relation, Relations, apply_effects,
+};
+use crate::model::rules::{Observation, RuleSet};
+
+/// A constraint on the value of an observation.
+#[derive(Clone)]
+pub enum ValueConstraint {
+    Is(u32),
+    NotAmong(Vec<u32>),
+}
+
+/// The guards and effects of one slot.
+#[derive(Default)]
+struct SlotConstraints {
+    slot: u32,
+    guards: Vec<Guard>,
+    effects: Vec<Effect>,
+    /// For a slot of the abstract model, which holds 0: the value to write.
+    abstract_write: Option<u32>,
+    /// The group counters that include the slot, each with the slot's 1-based position in the group.
+    counters: Vec<(usize, u32)>,
+}
+
+impl SlotConstraints {
+    fn may_be_zero(&self, rules: &RuleSet) -> bool {
+        self.guards.iter().all(|guard| guard.admits(rules, 0))
+    }
+
+    /// Returns false if a guard requires the value 0.
+    fn may_be_member(&self) -> bool {
+        !self.guards.contains(&Guard::Is(0))
+    }
+}
+
+/// An observation of a whole group, evaluated by carrying a running count from slot to slot.
+struct GroupCounter {
+    kind: CounterKind,
+    constraint: ValueConstraint,
+}
+
+enum CounterKind {
+    /// The group's size. For `Is`, the number counts the members still needed; for `NotAmong`, those seen so
+    /// far.
+    Size,
+    /// The 1-based position of the first member. The number is the least position seen so far, or 0 for none,
+    /// because the variable order can differ from the group's order.
+    First,
+}
+
+impl GroupCounter {
+    fn start(&self) -> u32 {
+        match (&self.kind, &self.constraint) {
+            (CounterKind::Size, ValueConstraint::Is(size)) => *size,
+            _ => 0,
+        }
+    }
+
+    fn is_satisfied(&self, number: u32) -> bool {
+        match (&self.kind, &self.constraint) {
+            (CounterKind::Size, ValueConstraint::Is(_)) => number == 0,
+            (_, ValueConstraint::Is(expected)) => number == *expected,
+            (_, ValueConstraint::NotAmong(excluded)) => !excluded.contains(&number),
+        }
+    }
+
+    /// Returns whether the constraint can still be met with `remaining` more slots.
+    fn is_satisfiable(&self, number: u32, remaining: u32) -> bool {
+        !matches!((&self.kind, &self.constraint), (CounterKind::Size, ValueConstraint::Is(_)))
+            || number <= remaining
+    }
+
+    /// Returns the number after a member at `position`; `None` if the constraint can no longer be met.
+    fn after_member(&self, number: u32, position: u32) -> Option<u32> {
+        match (&self.kind, &self.constraint) {
+            (CounterKind::Size, ValueConstraint::Is(_)) => number.checked_sub(1),
+            // All sizes above the excluded ones are equivalent.
+            (CounterKind::Size, ValueConstraint::NotAmong(excluded)) => {
+                Some((number + 1).min(excluded.iter().max().map_or(0, |largest| largest + 1)))
+            }
+            (CounterKind::First, _) => Some(if number == 0 { position } else { number.min(position) }),
+        }
+    }
+}
+
+/// The numbers of all group counters of a product.
+type CounterValues = Vec<u32>;
+/// The next line if a slot holds 0, and if it does not.
+type Successors = (Relation, Relation);
+
+/// A conjunction of guards on several slots, with the effects on those slots.
+pub struct Product<'r> {
+    rules: &'r RuleSet,
+    order: &'r VariableOrder,
+    /// Maps a slot of the model to its slot in the MDD.
+    mdd_slot: fn(u32) -> u32,
+    /// Indexed by position.
+    parts: BTreeMap<u32, SlotConstraints>,
+    /// The slots that have no position because they are always 0.
+    zeros: BTreeMap<u32, SlotConstraints>,
+    counters: Vec<GroupCounter>,
+    /// Whether some observation can never have its required value.
+    is_impossible: bool,
+}
+
+impl<'r> Product<'r> {
+    /// Builds the product of the given constraints.
+    pub fn new(
+        rules: &'r RuleSet,
+        order: &'r VariableOrder,
+        observed: &[(Observation, ValueConstraint)],
+    ) -> Product<'r> {
+        Product::with_slot_map(rules, order, |slot| slot, observed)
+    }
+
+    /// Like `new`, for a model whose slots are mapped to other slots of the MDD.
+    pub fn with_slot_map(
+        rules: &'r RuleSet,
+        order: &'r VariableOrder,
+        mdd_slot: fn(u32) -> u32,
+        observed: &[(Observation, ValueConstraint)],
+    ) -> Product<'r> {
+        let (parts, zeros, counters) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut product = Product { rules, order, mdd_slot, parts, zeros, counters, is_impossible: false };
+        for (observation, constraint) in observed {
+            product.add_observation(*observation, constraint);
+        }
+        product
+    }
+
+    fn add_observation(&mut self, observation: Observation, constraint: &ValueConstraint) {
+        match (observation, constraint.clone()) {
+            (Observation::Slot(slot), ValueConstraint::Is(value)) => self.add_guard(slot, Guard::Is(value)),
+            (Observation::Slot(slot), ValueConstraint::NotAmong(excluded)) => {
+                self.add_guard(slot, Guard::NotAmong(excluded))
+            }
+            (Observation::View(view), ValueConstraint::Is(result)) => {
+                self.add_guard(self.rules.views[view as usize].slot, Guard::View { view, result });
+            }
+            (Observation::View(view), ValueConstraint::NotAmong(results)) => {
+                self.add_guard(self.rules.views[view as usize].slot, Guard::ViewNotAmong { view, results });
+            }
+            (Observation::Size(group), constraint) => {
+                self.add_counter(group, 0, GroupCounter { kind: CounterKind::Size, constraint })
+            }
+            (Observation::Next { group, after }, ValueConstraint::Is(first)) => {
+                self.require_first_member(group, after, first)
+            }
+            (Observation::Next { group, after }, constraint) => {
+                self.add_counter(group, after, GroupCounter { kind: CounterKind::First, constraint });
+            }
+        }
+    }
+
+    fn part_mut(&mut self, slot: u32) -> &mut SlotConstraints {
+        let mapped_slot = (self.mdd_slot)(slot);
+        let part = match self.order.contains(mapped_slot) {
+            true => self.parts.entry(self.order.position(mapped_slot)),
+            false => self.zeros.entry(slot),
+        };
+        part.or_insert_with(|| SlotConstraints { slot, ..SlotConstraints::default() })
+    }
+
+    fn add_guard(&mut self, slot: u32, guard: Guard) {
+        self.part_mut(slot).guards.push(guard);
+    }
+
+    /// Requires that `Observation::Next { group, after }` has the value `first`.
+    fn require_first_member(&mut self, group: u32, after: u32, first: u32) {
+        let Some((skipped, first)) = self.rules.decode_first_member(group, after, first) else {
+            self.is_impossible = true;
+            return;
+        };
+        for &slot in skipped {
+            self.add_guard(slot, Guard::Is(0));
+        }
+        if let Some(first) = first {
+            self.add_guard(first, Guard::NonZero);
+        }
+    }
+
+    fn add_counter(&mut self, group: u32, after: u32, counter: GroupCounter) {
+        let index = self.counters.len();
+        for (position, &slot) in
+            self.rules.groups[group as usize].slots.iter().enumerate().skip(after as usize)
+        {
+            self.part_mut(slot).counters.push((index, position as u32 + 1));
+        }
+        self.counters.push(counter);
+    }
+
+    /// Adds the effects of an outcome.
+    pub fn add_effects(&mut self, outcome: u32) {
+        let outcome = &self.rules.outcomes[outcome as usize];
+        for &(slot, value) in &outcome.writes {
+            self.part_mut(slot).effects.push(Effect::Write(value));
+        }
+        for &operator in &outcome.operators {
+            let update = &self.rules.operators[operator as usize];
+            let effect = Effect::Update { operator, defined: update.defined_count() as u32 };
+            self.part_mut(update.slot).effects.push(effect);
+        }
+    }
+
+    /// Adds every slot of the model, so that `pair_relation` requires the untouched ones to stay unchanged.
+    pub fn add_all_slots(&mut self) {
+        for slot in 0..self.rules.slots.len() as u32 {
+            self.part_mut(slot);
+        }
+    }
+
+    /// Writes a value to a slot of the abstract model, which holds 0.
+    pub fn write_abstract(&mut self, slot: u32, value: u32) {
+        self.part_mut(slot).abstract_write = Some(value);
+    }
+
+    /// Builds the relation, with or without the effects.
+    pub fn build_relation(&self, relations: &mut Relations, with_effects: bool) -> Relation {
+        self.build_chains(&[self.start()], |part, next| self.build_line(relations, part, with_effects, next))
+            [0]
+    }
+
+    /// Builds one guard for each of `sizes`, as values of the last observation, which must be a group size.
+    pub fn guards_by_size(&self, relations: &mut Relations, sizes: &[u32]) -> Vec<Relation> {
+        let mut starts = vec![self.start(); sizes.len()];
+        for (start, &size) in starts.iter_mut().zip(sizes) {
+            *start.last_mut().expect("a size observation has a counter") = size;
+        }
+        self.build_chains(&starts, |part, next| self.build_line(relations, part, false, next))
+    }
+
+    /// Builds a guard on pairs of states, in which each slot is followed by its primed copy. It admits a pair
+    /// if the footprint leads from the first state to the second.
+    ///
+    /// Undefined blind updates are added to `missing`, as (operator, value) pairs.
+    pub fn pair_relation(&self, relations: &mut Relations, missing: &mut BTreeSet<(u32, u32)>) -> Relation {
+        if !self.preserves_zeros(missing) {
+            return EMPTY_RELATION;
+        }
+        self.build_chains(&[self.start()], |part, next| self.build_pair_lines(relations, part, next, missing))
+            [0]
+    }
+
+    /// Returns whether the footprint admits 0 in the slots without a position, and leaves them at 0.
+    fn preserves_zeros(&self, missing: &mut BTreeSet<(u32, u32)>) -> bool {
+        self.zeros.values().all(|part| {
+            part.may_be_zero(self.rules)
+                && apply_effects(self.rules, &part.effects, 0)
+                    .map_err(|undefined| missing.insert(undefined))
+                    .is_ok_and(|after| after == 0)
+        })
+    }
+
+    fn start(&self) -> CounterValues {
+        self.counters.iter().map(GroupCounter::start).collect()
+    }
+
+    /// Builds one chain of lines for each initial value of the counters.
+    fn build_chains(
+        &self,
+        starts: &[CounterValues],
+        mut line: impl FnMut(&SlotConstraints, Successors) -> Relation,
+    ) -> Vec<Relation> {
+        if self.is_impossible {
+            return vec![EMPTY_RELATION; starts.len()];
+        }
+        // A forward pass finds the possible counter values before each line; a backward pass builds the
+        // lines.
+        let mut numbers: Vec<Vec<CounterValues>> = vec![starts.to_vec()];
+        let mut remaining: Vec<u32> =
+            (0..self.counters.len()).map(|counter| self.slot_count(counter)).collect();
+        for part in self.parts.values() {
+            part.counters.iter().for_each(|&(counter, _)| remaining[counter] -= 1);
+            let before = numbers.last().expect("there is a start");
+            let mut after = Vec::new();
+            if part.may_be_zero(self.rules) {
+                after.extend_from_slice(before);
+            }
+            if part.may_be_member() {
+                after.extend(before.iter().filter_map(|values| self.count_member(part, values)));
+            }
+            after.retain(|numbers| self.is_satisfiable(numbers, &remaining));
+            after.sort_unstable();
+            after.dedup();
+            numbers.push(after);
+        }
+        let mut below: BTreeMap<CounterValues, Relation> = BTreeMap::new();
+        for numbers in numbers.pop().expect("there is a start") {
+            let is_satisfied =
+                self.counters.iter().zip(&numbers).all(|(counter, &number)| counter.is_satisfied(number));
+            below.insert(numbers, if is_satisfied { IDENTITY } else { EMPTY_RELATION });
+        }
+        for part in self.parts.values().rev() {
+            let mut lines = BTreeMap::new();
+            for numbers in numbers.pop().expect("there are numbers before each line") {
+                let next = |numbers: &CounterValues| below.get(numbers).copied().unwrap_or(EMPTY_RELATION);
+                let zero = next(&numbers);
+                let other = self
+                    .count_member(part, &numbers)
+                    .map_or(EMPTY_RELATION, |next_values| next(&next_values));
+                let both = match (part.may_be_zero(self.rules), part.may_be_member()) {
+                    (true, true) => (zero, other),
+                    (true, false) => (zero, zero),
+                    (false, _) => (other, other),
+                };
+                lines.insert(numbers, line(part, both));
+            }
+            below = lines;
+        }
+        starts.iter().map(|start| below[start]).collect()
+    }
+
+    /// Returns the number of slots that a counter includes.
+    fn slot_count(&self, counter: usize) -> u32 {
+        let counts = self.parts.values().flat_map(|part| &part.counters);
+        counts.filter(|count| count.0 == counter).count() as u32
+    }
+
+    /// Returns whether all counters can still meet their constraints, given how many slots remain for each.
+    fn is_satisfiable(&self, numbers: &CounterValues, remaining: &[u32]) -> bool {
+        let mut counters = self.counters.iter().zip(numbers).zip(remaining);
+        counters.all(|((counter, &number), &remaining)| counter.is_satisfiable(number, remaining))
+    }
+
+    /// Returns the counter values after a slot that holds a member.
+    fn count_member(&self, part: &SlotConstraints, numbers: &CounterValues) -> Option<CounterValues> {
+        let mut updated = numbers.clone();
+        for &(counter, position) in &part.counters {
+            updated[counter] = self.counters[counter].after_member(updated[counter], position)?;
+        }
+        Some(updated)
+    }
+
+    /// Builds the line of one slot.
+    fn build_line(
+        &self,
+        relations: &mut Relations,
+        part: &SlotConstraints,
+        with_effects: bool,
+        (zero, other): Successors,
+    ) -> Relation {
+        let effects = if with_effects { part.effects.clone() } else { Vec::new() };
+        let next = match part.abstract_write {
+            Some(value) => Continuation::Listed(vec![(0, value, zero)]),
+            None if zero == other => Continuation::Always(zero),
+            None => Continuation::Depends { zero, other },
+        };
+        match next {
+            Continuation::Always(next)
+                if next == EMPTY_RELATION || (part.guards.is_empty() && effects.is_empty()) =>
+            {
+                next
+            }
+            _ => {
+                let slot = (self.mdd_slot)(part.slot);
+                relations.add(self.rules, Line { slot, guards: part.guards.clone(), effects, next })
+            }
+        }
+    }
+
+    /// Builds the line of a slot, followed for each value by a line for its primed copy.
+    fn build_pair_lines(
+        &self,
+        relations: &mut Relations,
+        part: &SlotConstraints,
+        (zero, other): Successors,
+        missing: &mut BTreeSet<(u32, u32)>,
+    ) -> Relation {
+        let slot = (self.mdd_slot)(part.slot);
+        let mut add_listed = |slot, rows| {
+            let line =
+                Line { slot, guards: Vec::new(), effects: Vec::new(), next: Continuation::Listed(rows) };
+            relations.add(self.rules, line)
+        };
+        let mut rows = Vec::new();
+        for before in 0..self.rules.slots[part.slot as usize].size {
+            let next = if before == 0 { zero } else { other };
+            if next == EMPTY_RELATION || !part.guards.iter().all(|guard| guard.admits(self.rules, before)) {
+                continue;
+            }
+            match apply_effects(self.rules, &part.effects, before) {
+                Ok(after) => rows.push((before, before, add_listed(slot + 1, vec![(after, after, next)]))),
+                Err(undefined) => {
+                    missing.insert(undefined);
+                }
+            }
+        }
+        add_listed(slot, rows)
+    }
+}

@@ -1,0 +1,213 @@
+//! Symbolic refinement checking.
+//!
+//! The MDD gets two slots for each slot of the abstract model, for its values before and after a step. The
+//! mapping writes them, and concrete steps leave them unchanged. So mapping, taking all steps and mapping
+//! again gives the abstract effect of every step. Projecting away the concrete slots leaves a few pairs of
+//! abstract states. Any pair that is neither stuttering nor a step of the abstract model is a violation.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, RwLock};
+
+use super::compile::{CompiledTree, compile};
+use super::mdd::{EMPTY, SetId};
+use super::order::VariableOrder;
+use super::product::{Product, ValueConstraint};
+use super::relation::{Continuation, EMPTY_RELATION, Effect, IDENTITY, Line};
+use super::space::SymbolicSpace;
+use crate::model::rules::{Leaf, NodeId, Observation, RuleSet, TreeKind};
+use crate::util::hashing::FastSet;
+
+/// The first MDD slot of the abstract model. Even offsets hold values before a step, odd ones after it.
+pub const ABSTRACT_BASE: u32 = 1 << 17;
+
+/// Returns the MDD slot for the value of an abstract slot before a step.
+fn abstract_slot(slot: u32) -> u32 {
+    ABSTRACT_BASE + 2 * slot
+}
+
+/// The abstract model, and which of its footprints have been subtracted from the current set of pairs.
+pub struct AbstractModel {
+    rules: Arc<RwLock<RuleSet>>,
+    /// Undefined blind updates, as (operator, value) pairs.
+    pub missing: BTreeSet<(u32, u32)>,
+    /// The footprints that have been subtracted.
+    subtracted: FastSet<NodeId>,
+    /// For each tree, its number of footprints when all of them had last been subtracted.
+    footprints: Vec<u32>,
+}
+
+impl AbstractModel {
+    pub fn new(rules: Arc<RwLock<RuleSet>>) -> AbstractModel {
+        AbstractModel {
+            rules,
+            missing: BTreeSet::new(),
+            subtracted: FastSet::default(),
+            footprints: Vec::new(),
+        }
+    }
+}
+
+impl SymbolicSpace {
+    /// Writes the abstract image of each state. `side` is 0 before a step and 1 after it.
+    pub fn apply_mapping(&mut self, set: SetId, side: u32) -> SetId {
+        let shared = Arc::clone(&self.rules);
+        let rules = shared.read().expect("rules are not poisoned");
+        self.place_written_slots(&rules);
+        let trees = 0..rules.forest.trees.len() as u32;
+        let mut result = set;
+        for tree in trees.filter(|&tree| rules.forest.trees[tree as usize].kind == TreeKind::Mapping) {
+            let abstract_base = Some(ABSTRACT_BASE + side);
+            let mut compiled = CompiledTree::default();
+            let (order, abort) = (&self.mdd.order, &self.abort);
+            compile(&mut compiled, &rules, order, &mut self.relations, abort, tree, abstract_base);
+            let paths = compiled.paths.iter().filter(|path| matches!(path.leaf, Leaf::Outcome(_)));
+            let relation = self.relations.sum(&self.mdd.order, paths.map(|path| path.transition).collect());
+            result = if relation == EMPTY_RELATION { result } else { self.image(result, relation) };
+        }
+        result
+    }
+
+    /// Places each new abstract slot directly after the last concrete slot that determines it. A slot that is
+    /// always 0 gets no position.
+    fn place_written_slots(&mut self, rules: &RuleSet) {
+        let order = &self.mdd.order;
+        let mut positions: BTreeMap<u32, u32> = BTreeMap::new();
+        for (tree, _) in
+            rules.forest.trees.iter().enumerate().filter(|(_, tree)| tree.kind == TreeKind::Mapping)
+        {
+            rules.forest.for_each_footprint(tree as u32, &mut |_, path, leaf| {
+                let Leaf::Outcome(outcome) = leaf else { return };
+                let observed = rules.read_slots(path).into_iter();
+                let last = observed.map(|slot| order.position(slot) + 1).max().unwrap_or(0);
+                let writes = rules.outcomes[outcome as usize].writes.iter();
+                for &(slot, _) in
+                    writes.filter(|write| write.1 != 0 && !order.contains(abstract_slot(write.0)))
+                {
+                    let position = positions.entry(slot).or_default();
+                    *position = last.max(*position);
+                }
+            });
+        }
+        if !positions.is_empty() {
+            self.cache.invalidate_positions();
+        }
+        let mut new_slots: Vec<(u32, u32)> = positions.into_iter().collect();
+        new_slots.sort_by_key(|&(_, position)| Reverse(position));
+        for (slot, position) in new_slots {
+            self.mdd.order.insert(abstract_slot(slot) + 1, position);
+            self.mdd.order.insert(abstract_slot(slot), position);
+        }
+    }
+
+    /// Returns the non-stuttering pairs of abstract states in a set that has been mapped on both sides.
+    pub fn abstract_changes(&mut self, set: SetId) -> SetId {
+        let Some(spec) = &mut self.abstract_model else { return set };
+        (spec.subtracted, spec.footprints) = Default::default();
+        let shared = Arc::clone(&spec.rules);
+        let spec = shared.read().expect("rules are not poisoned");
+        let pairs = self.project_to_abstract(set);
+        let mut stuttering = Product::with_slot_map(&spec, &self.mdd.order, abstract_slot, &[]);
+        stuttering.add_all_slots();
+        let stuttering = stuttering.pair_relation(&mut self.relations, &mut BTreeSet::new());
+        let unchanged = self.image(pairs, stuttering);
+        self.difference(pairs, unchanged)
+    }
+
+    /// Projects away the concrete slots by setting them to 0.
+    fn project_to_abstract(&mut self, set: SetId) -> SetId {
+        let shared = Arc::clone(&self.rules);
+        let rules = shared.read().expect("rules are not poisoned");
+        let mut relation = IDENTITY;
+        for &slot in self.mdd.order.slots().iter().rev().filter(|&&slot| slot < ABSTRACT_BASE) {
+            let (guards, effects) = (Vec::new(), vec![Effect::Write(0)]);
+            relation = self
+                .relations
+                .add(&rules, Line { slot, guards, effects, next: Continuation::Always(relation) });
+        }
+        self.image(set, relation)
+    }
+
+    /// Returns the pairs in `changes` that no known step of the abstract model allows.
+    ///
+    /// `changes` must be the last result of `abstract_changes` or of this method: only new footprints are
+    /// subtracted.
+    pub fn subtract_abstract_steps(&mut self, changes: SetId) -> SetId {
+        let Some(mut spec) = self.abstract_model.take() else { return changes };
+        let shared = Arc::clone(&spec.rules);
+        let rules = shared.read().expect("rules are not poisoned");
+        spec.missing.clear();
+        spec.footprints.resize(rules.forest.trees.len(), 0);
+        let order = self.mdd.order.clone();
+        let mut remaining = changes;
+        for (tree, subtracted_count) in spec.footprints.iter_mut().enumerate() {
+            let (kind, footprints) = (rules.forest.trees[tree].kind, rules.forest.trees[tree].footprints);
+            if kind != TreeKind::Step || *subtracted_count == footprints {
+                continue;
+            }
+            let mut is_complete = true;
+            rules.forest.for_each_footprint(tree as u32, &mut |node, path, leaf| {
+                let Leaf::Outcome(outcome) = leaf else { return };
+                if spec.subtracted.contains(&node) || self.is_aborted() {
+                    return;
+                }
+                let mut missing = BTreeSet::new();
+                remaining = self.subtract_footprint(remaining, &rules, &order, (path, outcome), &mut missing);
+                if missing.is_empty() && !self.is_aborted() {
+                    spec.subtracted.insert(node);
+                }
+                is_complete &= missing.is_empty();
+                spec.missing.append(&mut missing);
+            });
+            if is_complete && !self.is_aborted() {
+                *subtracted_count = footprints;
+            }
+        }
+        self.abstract_model = Some(spec);
+        remaining
+    }
+
+    /// Returns the pairs in `changes` that one abstract footprint does not allow.
+    fn subtract_footprint(
+        &mut self,
+        changes: SetId,
+        spec: &RuleSet,
+        order: &VariableOrder,
+        (path, outcome): (&[(i64, u32)], u32),
+        missing: &mut BTreeSet<(u32, u32)>,
+    ) -> SetId {
+        let observed = spec
+            .path_observations(path)
+            .map(|(observation, value)| (observation, ValueConstraint::Is(value)));
+        let constraints: Vec<(Observation, ValueConstraint)> = observed.collect();
+        let mut step = Product::with_slot_map(spec, order, abstract_slot, &constraints);
+        step.add_effects(outcome);
+        // Match the touched slots first, which leaves few pairs. Then require the other slots to be
+        // unchanged.
+        let change = step.pair_relation(&mut self.relations, missing);
+        let candidates = self.image(changes, change);
+        if candidates == EMPTY {
+            return changes;
+        }
+        step.add_all_slots();
+        let full_step = step.pair_relation(&mut self.relations, missing);
+        let allowed = self.image(candidates, full_step);
+        self.difference(changes, allowed)
+    }
+
+    /// Returns the states of a set, mapped on both sides, that have the given pair of abstract states.
+    ///
+    /// `pair` holds, for each abstract slot, its values before and after the step.
+    pub fn select_pair(&mut self, set: SetId, pair: &[u32]) -> SetId {
+        let shared = Arc::clone(&self.rules);
+        let rules = shared.read().expect("rules are not poisoned");
+        let mut relation = IDENTITY;
+        for &slot in self.mdd.order.slots().iter().rev().filter(|&&slot| slot >= ABSTRACT_BASE) {
+            let value = pair.get((slot - ABSTRACT_BASE) as usize).copied().unwrap_or(0);
+            let next = Continuation::Listed(vec![(value, value, relation)]);
+            relation =
+                self.relations.add(&rules, Line { slot, guards: Vec::new(), effects: Vec::new(), next });
+        }
+        self.select(set, relation)
+    }
+}

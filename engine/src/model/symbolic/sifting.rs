@@ -1,0 +1,324 @@
+//! Dynamic variable reordering by sifting.
+//!
+//! See Rudell, "Dynamic variable ordering for ordered binary decision diagrams" (ICCAD 1993). Swapping two
+//! adjacent slots touches only their nodes. Each slot in turn is moved through all positions, and then back
+//! to the best one.
+
+use std::sync::Arc;
+
+use super::abort::AbortFlag;
+use super::mdd::{self, EMPTY, Mdd, SetId, UNIT};
+use super::order::VariableOrder;
+use super::space::SymbolicSpace;
+use crate::util::hashing::FastMap;
+
+/// The work limit of one sifting, for each node.
+const EFFORT_PER_NODE: usize = 500;
+/// The overall work limit of one sifting.
+const MAX_EFFORT: usize = 100_000_000;
+/// A slot stops moving in one direction once the cost exceeds the best cost by this factor.
+const MAX_GROWTH: f64 = 1.1;
+
+struct CountedNode {
+    slot: u32,
+    edges: Vec<mdd::Edge>,
+    /// The reference count: incoming edges and roots.
+    references: u32,
+}
+
+impl CountedNode {
+    fn new(slot: u32, edges: Vec<mdd::Edge>) -> CountedNode {
+        CountedNode { slot, edges, references: 0 }
+    }
+}
+
+/// A reference-counted copy of the MDD in which adjacent slots can be swapped.
+struct Sifter<'w> {
+    nodes: Vec<CountedNode>,
+    free: Vec<SetId>,
+    order: Vec<u32>,
+    /// The unique table of each position.
+    levels: Vec<FastMap<Vec<mdd::Edge>, SetId>>,
+    spans: Spans,
+    /// The objective: the sum over all positions of the nodes there, times one plus the footprints that span
+    /// it.
+    cost: usize,
+    /// The number of nodes and edges visited so far.
+    effort: usize,
+    abort: &'w AbortFlag,
+}
+
+impl SymbolicSpace {
+    /// Improves the variable order if there are at least `min_nodes` live nodes, and twice as many as after
+    /// the last sifting. Returns whether it ran.
+    ///
+    /// Updates `roots` to the new ids; `prepare` must be called again. If aborted, it keeps the order reached
+    /// so far.
+    pub fn sift(&mut self, roots: &mut [SetId], min_nodes: usize) -> bool {
+        let live = self.mdd.reachable(roots).into_iter().filter(|&live| live).count();
+        if live < min_nodes.max(2 * self.nodes_after_sifting) {
+            return false;
+        }
+        self.collect_garbage(roots);
+        let (abort, shared) = (Arc::clone(&self.abort), Arc::clone(&self.rules));
+        let rules = shared.read().expect("rules are not poisoned");
+        self.place_new_slots(&rules);
+        let spans = Spans::new(self.mdd.order.slots(), rules.dependencies());
+        let mut sifter = Sifter::new(&self.mdd, roots, spans, &abort);
+        sifter.run((self.mdd.len() * EFFORT_PER_NODE).min(MAX_EFFORT));
+        let new_ids = sifter.export(&mut self.mdd);
+        for root in roots {
+            *root = new_ids[*root as usize];
+        }
+        self.nodes_after_sifting = self.mdd.len();
+        self.discard_compiled_rules();
+        true
+    }
+}
+
+impl Sifter<'_> {
+    fn new<'w>(mdd: &Mdd, roots: &[SetId], spans: Spans, abort: &'w AbortFlag) -> Sifter<'w> {
+        let order = mdd.order.slots().to_vec();
+        let mut levels: Vec<FastMap<Vec<mdd::Edge>, SetId>> = vec![FastMap::default(); order.len()];
+        let mut nodes: Vec<CountedNode> = (0..mdd.len() as SetId)
+            .map(|id| CountedNode::new(mdd.slot(id), mdd.edges(id).to_vec()))
+            .collect();
+        for id in 2..nodes.len() {
+            for index in 0..nodes[id].edges.len() {
+                let child = nodes[id].edges[index].1;
+                nodes[child as usize].references += 1;
+            }
+            levels[mdd.position(id as SetId) as usize].insert(nodes[id].edges.clone(), id as SetId);
+        }
+        for &root in roots {
+            nodes[root as usize].references += 1;
+        }
+        let mut sifter = Sifter { nodes, free: Vec::new(), order, levels, spans, cost: 0, effort: 0, abort };
+        sifter.cost = (0..sifter.order.len()).map(|position| sifter.cost_at(position)).sum();
+        sifter
+    }
+
+    fn cost_at(&self, position: usize) -> usize {
+        self.levels[position].len() * (1 + self.spans.span_counts[position])
+    }
+
+    fn run(&mut self, max_effort: usize) {
+        loop {
+            let old_cost = self.cost;
+            let mut slots = self.order.clone();
+            let sizes: FastMap<u32, usize> =
+                self.order.iter().zip(&self.levels).map(|(&slot, level)| (slot, level.len())).collect();
+            slots.sort_by_key(|slot| std::cmp::Reverse(sizes[slot]));
+            for slot in slots {
+                if self.effort > max_effort || self.abort.is_aborted() {
+                    return;
+                }
+                self.sift_slot(slot);
+            }
+            if self.cost * 20 >= old_cost * 19 {
+                return;
+            }
+        }
+    }
+
+    /// Moves a slot through all positions and back to the best one. If aborted, the slot stays where it is.
+    fn sift_slot(&mut self, slot: u32) {
+        let start = self.order.iter().position(|&right| right == slot).expect("every slot has a position");
+        let (mut best, mut best_cost, last) = (start, self.cost, self.order.len() - 1);
+        let mut position = start;
+        let ends = if start * 2 > last { [last, 0] } else { [0, last] };
+        for end in ends {
+            while position != end
+                && self.cost as f64 <= best_cost as f64 * MAX_GROWTH
+                && !self.abort.is_aborted()
+            {
+                position = self.move_towards(position, end);
+                if self.cost < best_cost {
+                    (best, best_cost) = (position, self.cost);
+                }
+            }
+        }
+        while position != best && !self.abort.is_aborted() {
+            position = self.move_towards(position, best);
+        }
+    }
+
+    /// Moves the slot at `position` one step towards `towards`, and returns its new position.
+    fn move_towards(&mut self, position: usize, towards: usize) -> usize {
+        let next = if towards > position { position + 1 } else { position - 1 };
+        self.swap(position.min(next));
+        next
+    }
+
+    /// Swaps the slots at `position` and `position + 1`.
+    fn swap(&mut self, position: usize) {
+        self.cost -= self.cost_at(position) + self.cost_at(position + 1);
+        self.spans.swap(position, self.order[position], self.order[position + 1]);
+        let upper = std::mem::take(&mut self.levels[position]);
+        self.levels.swap(position, position + 1);
+        self.order.swap(position, position + 1);
+        self.effort += upper.len() + 1;
+        let lower = self.order[position];
+        let tests_lower = |sifter: &Self, edge: &mdd::Edge| sifter.nodes[edge.1 as usize].slot == lower;
+        let (dependent, independent): (Vec<_>, Vec<_>) =
+            upper.into_iter().partition(|(edges, _)| edges.iter().any(|edge| tests_lower(self, edge)));
+        self.levels[position + 1].extend(independent); // these nodes have no child on the other slot
+        for (edges, id) in dependent {
+            self.rewrite_node(position, &edges, id);
+        }
+        self.cost += self.cost_at(position) + self.cost_at(position + 1);
+    }
+
+    /// Rewrites a node after a swap, so that it tests the slot now at `position` first and its old slot
+    /// second.
+    fn rewrite_node(&mut self, position: usize, edges: &[mdd::Edge], id: SetId) {
+        let lower = self.order[position];
+        let mut paths: Vec<(u32, mdd::Edge)> = Vec::new();
+        for &(value, child) in edges {
+            if self.nodes[child as usize].slot == lower {
+                paths.extend(
+                    self.nodes[child as usize].edges.iter().map(|&(first, below)| (first, (value, below))),
+                );
+            } else {
+                paths.push((0, (value, child)));
+            }
+        }
+        paths.sort_unstable();
+        self.effort += paths.len();
+        let new_edges: Vec<mdd::Edge> = paths
+            .chunk_by(|left, right| left.0 == right.0)
+            .map(|group| {
+                (group[0].0, self.find_or_insert(position + 1, group.iter().map(|path| path.1).collect()))
+            })
+            .collect();
+        for &(_, child) in &new_edges {
+            self.nodes[child as usize].references += 1;
+        }
+        for &(_, child) in edges {
+            self.release(position, child);
+        }
+        self.nodes[id as usize].edges.clone_from(&new_edges);
+        self.nodes[id as usize].slot = lower;
+        self.levels[position].insert(new_edges, id);
+    }
+
+    fn find_or_insert(&mut self, position: usize, edges: Vec<mdd::Edge>) -> SetId {
+        if let [(0, child)] = edges[..] {
+            return child;
+        }
+        if let Some(&existing) = self.levels[position].get(&edges) {
+            return existing;
+        }
+        for &(_, child) in &edges {
+            self.nodes[child as usize].references += 1;
+        }
+        let node = CountedNode::new(self.order[position], edges.clone());
+        let id = match self.free.pop() {
+            Some(id) => {
+                self.nodes[id as usize] = node;
+                id
+            }
+            None => {
+                self.nodes.push(node);
+                self.nodes.len() as SetId - 1
+            }
+        };
+        self.levels[position].insert(edges, id);
+        id
+    }
+
+    /// Drops one reference to a node, and frees it if that was the last. Only nodes at `position` can be
+    /// freed.
+    fn release(&mut self, position: usize, id: SetId) {
+        let node = &mut self.nodes[id as usize];
+        node.references -= 1;
+        if node.references > 0 || id == EMPTY || id == UNIT {
+            return;
+        }
+        let edges = std::mem::take(&mut node.edges);
+        self.levels[position].remove(&edges);
+        for (_, child) in edges {
+            // never reaches 0: the nodes just created have the same children
+            self.nodes[child as usize].references -= 1;
+        }
+        self.free.push(id);
+    }
+
+    /// Replaces `mdd` by the reordered sets. Returns the new id of each node.
+    fn export(&self, mdd: &mut Mdd) -> Vec<SetId> {
+        *mdd = Mdd::new(VariableOrder::new(self.order.clone()));
+        let mut new_ids = vec![EMPTY; self.nodes.len()];
+        new_ids[UNIT as usize] = UNIT;
+        for (&slot, level) in self.order.iter().zip(&self.levels).rev() {
+            let mut ids: Vec<SetId> = level.values().copied().collect();
+            ids.sort_unstable(); // ids must not depend on hash table order
+            for id in ids {
+                let base = mdd.stack.len();
+                let edges = self.nodes[id as usize].edges.iter();
+                mdd.stack.extend(edges.map(|&(value, child)| (value, new_ids[child as usize])));
+                new_ids[id as usize] = mdd.make_node(slot, base);
+            }
+        }
+        new_ids
+    }
+}
+
+/// The range of positions that each footprint spans. Firing a step visits all nodes in its range.
+struct Spans {
+    /// The first and last position of each footprint.
+    ends: Vec<(usize, usize)>,
+    /// For each slot, the footprints that read or write it.
+    footprints_of: FastMap<u32, Vec<usize>>,
+    /// For each position, the number of footprints that span it.
+    span_counts: Vec<usize>,
+}
+
+impl Spans {
+    fn new(order: &[u32], footprints: Vec<(u32, Vec<u32>)>) -> Spans {
+        let positions: FastMap<u32, usize> =
+            order.iter().enumerate().map(|(position, &slot)| (slot, position)).collect();
+        let mut sets: Vec<Vec<u32>> = footprints.into_iter().map(|footprint| footprint.1).collect();
+        sets.sort_unstable();
+        sets.dedup();
+        sets.retain(|slots| !slots.is_empty());
+        let mut spans =
+            Spans { ends: Vec::new(), footprints_of: FastMap::default(), span_counts: vec![0; order.len()] };
+        for (number, slots) in sets.iter().enumerate() {
+            let first = slots.iter().map(|slot| positions[slot]).min().expect("it has slots");
+            let last = slots.iter().map(|slot| positions[slot]).max().expect("it has slots");
+            spans.ends.push((first, last));
+            slots.iter().for_each(|&slot| spans.footprints_of.entry(slot).or_default().push(number));
+            spans.span_counts[first..=last].iter_mut().for_each(|count| *count += 1);
+        }
+        spans
+    }
+
+    /// Updates the spans when slot `down` at `position` is swapped with slot `up` below it.
+    fn swap(&mut self, position: usize, down: u32, up: u32) {
+        let none = Vec::new();
+        let (of_down, of_up) =
+            (self.footprints_of.get(&down).unwrap_or(&none), self.footprints_of.get(&up).unwrap_or(&none));
+        for number in of_down.iter().filter(|number| of_up.binary_search(number).is_err()) {
+            let (first, last) = &mut self.ends[*number];
+            if *first == position {
+                *first += 1;
+                self.span_counts[position] -= 1;
+            }
+            if *last == position {
+                *last += 1;
+                self.span_counts[position + 1] += 1;
+            }
+        }
+        for number in of_up.iter().filter(|number| of_down.binary_search(number).is_err()) {
+            let (first, last) = &mut self.ends[*number];
+            if *first == position + 1 {
+                *first -= 1;
+                self.span_counts[position] += 1;
+            }
+            if *last == position + 1 {
+                *last -= 1;
+                self.span_counts[position + 1] -= 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! The relations of all rules, indexed by their top position and the value that they admit there.
+
+use super::abort::AbortFlag;
+use super::compile::FootprintId;
+use super::order::{END, VariableOrder};
+use super::relation::{EMPTY_RELATION, Relation, Relations, Row};
+use crate::util::hashing::FastSet;
+
+/// The rest of a probe's condition below a cell.
+#[derive(Clone, Copy)]
+pub struct ProbeEntry {
+    pub probe: u32,
+    pub next: Relation,
+    pub is_new: bool,
+}
+
+/// The probe entries of a cell, with their union as a quick filter.
+#[derive(Clone)]
+pub struct ProbeEntries {
+    pub all: Vec<ProbeEntry>,
+    pub any: Relation,
+    /// The union of the new entries.
+    pub any_new: Relation,
+}
+
+impl Default for ProbeEntries {
+    fn default() -> Self {
+        ProbeEntries { all: Vec::new(), any: EMPTY_RELATION, any_new: EMPTY_RELATION }
+    }
+}
+
+impl ProbeEntries {
+    fn finish(&mut self, order: &VariableOrder, relations: &mut Relations) {
+        self.any = relations.sum(order, self.all.iter().map(|entry| entry.next).collect());
+        let new_entries = self.all.iter().filter(|entry| entry.is_new);
+        self.any_new = relations.sum(order, new_entries.map(|entry| entry.next).collect());
+    }
+}
+
+/// The steps and probes that start at one position with one value.
+#[derive(Default, Clone)]
+pub struct Cell {
+    /// One row for each new value, starting with the row that keeps the value.
+    pub steps: Vec<Row>,
+    /// The same, for the steps added since the last fixpoint only.
+    pub new_steps: Vec<Row>,
+    /// The rest of each step's guard.
+    pub guards: Vec<Relation>,
+    /// All probes.
+    pub probes: ProbeEntries,
+    /// The probes that end a search, which must be run as early as possible.
+    pub failures: ProbeEntries,
+}
+
+/// The positions that have work for the value 0, and so must be visited even if the MDD skips them.
+#[derive(Default)]
+pub struct ZeroPositions {
+    /// In descending order.
+    positions: Vec<u32>,
+    /// For each position, the first such position at or after it.
+    next: Vec<u32>,
+}
+
+impl ZeroPositions {
+    fn new(cells: &[Vec<Cell>], has_work: impl Fn(&Cell) -> bool) -> ZeroPositions {
+        let end = cells.len() as u32;
+        let has_work = |position: &u32| cells[*position as usize].first().is_some_and(&has_work);
+        let mut zeros =
+            ZeroPositions { positions: (0..end).rev().filter(has_work).collect(), next: vec![END] };
+        zeros.next.resize(cells.len() + 1, END);
+        for position in (0..end).rev() {
+            let later = zeros.next[position as usize + 1];
+            zeros.next[position as usize] = if has_work(&position) { position } else { later };
+        }
+        zeros
+    }
+
+    /// Returns the first such position at or after `position`, but at most `end`.
+    #[inline]
+    pub fn first_from(&self, position: u32, end: u32) -> u32 {
+        self.next.get(position as usize).map_or(end, |&zero| zero.min(end))
+    }
+
+    /// Returns the last such position in `from..end`.
+    #[inline]
+    pub fn last_in(&self, from: u32, end: u32) -> Option<u32> {
+        let index = self.positions.partition_point(|&zero| zero >= end);
+        self.positions.get(index).copied().filter(|&zero| zero >= from)
+    }
+}
+
+#[derive(Default)]
+pub struct RuleTable {
+    /// Indexed by position and value.
+    cells: Vec<Vec<Cell>>,
+    /// The positions with steps or failure probes for the value 0.
+    pub step_positions: ZeroPositions,
+    /// The positions with probes for the value 0.
+    pub probe_positions: ZeroPositions,
+    /// The footprints of the last fixpoint: its sets are closed under these steps and show none of these
+    /// failures.
+    pub fixpoint_footprints: FastSet<FootprintId>,
+}
+
+impl RuleTable {
+    pub fn reset(&mut self, positions: u32) {
+        self.cells = vec![Vec::new(); positions as usize];
+    }
+
+    pub fn cell_mut(&mut self, position: u32, value: u32) -> &mut Cell {
+        let cells = &mut self.cells[position as usize];
+        if cells.len() <= value as usize {
+            cells.resize(value as usize + 1, Cell::default());
+        }
+        &mut cells[value as usize]
+    }
+
+    #[inline]
+    pub fn cell(&self, position: u32, value: u32) -> Option<&Cell> {
+        self.cells[position as usize].get(value as usize)
+    }
+
+    pub fn finish(&mut self, order: &VariableOrder, relations: &mut Relations, abort: &AbortFlag) {
+        for (value, cell) in self.cells.iter_mut().flat_map(|cells| cells.iter_mut().enumerate()) {
+            if abort.is_aborted() {
+                return;
+            }
+            for steps in [&mut cell.steps, &mut cell.new_steps] {
+                *steps = relations.merge_rows(order, std::mem::take(steps));
+                steps.sort_by_key(|row| row.after as usize != value);
+            }
+            cell.probes.finish(order, relations);
+            cell.failures.finish(order, relations);
+        }
+        let has_work =
+            |cell: &Cell| !(cell.steps.is_empty() && cell.guards.is_empty() && cell.failures.all.is_empty());
+        self.step_positions = ZeroPositions::new(&self.cells, has_work);
+        self.probe_positions = ZeroPositions::new(&self.cells, |cell| !cell.probes.all.is_empty());
+    }
+}

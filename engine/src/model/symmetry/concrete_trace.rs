@@ -1,0 +1,87 @@
+//! Reconstructs a real trace from a path of canonical states.
+//!
+//! Each successor was permuted to its canonical state, so the stored path is not a run of the model. But
+//! every step has a permuted copy in each state of the orbit. So the last state is kept, and the earlier ones
+//! are permuted until every step fits.
+
+use super::images::{Permutation, Symmetry};
+use super::orbit::SymmetryScratch;
+use crate::model::layout::Layout;
+use crate::model::rules::{Leaf, RuleSet, TreeKind};
+
+/// The tree and picks of a step, and the values of its target.
+pub type ConcreteStep = (u32, Vec<u32>, Vec<u32>);
+
+/// Returns the initial state and the steps of a real trace, given a path of canonical states.
+pub fn build_concrete_trace(
+    rules: &RuleSet,
+    layout: &Layout,
+    canonical: &[Vec<u32>],
+) -> (Vec<u32>, Vec<ConcreteStep>) {
+    let Some(symmetry) = &rules.symmetry else { unreachable!("without symmetry every run is real") };
+    let links: Vec<(u32, Permutation)> =
+        canonical.windows(2).map(|pair| find_link(rules, symmetry, layout, &pair[0], &pair[1])).collect();
+    // The permutation to apply to each canonical state: the identity for the last one.
+    let mut permutation: Permutation = vec![0; symmetry.classes.len()];
+    let mut permutations = vec![permutation.clone()];
+    for (_, link_permutation) in links.iter().rev() {
+        permutation = symmetry.compose(link_permutation, &permutation);
+        permutations.push(permutation.clone());
+    }
+    permutations.reverse();
+    let states: Vec<Vec<u32>> = canonical
+        .iter()
+        .zip(&permutations)
+        .map(|(values, permutation)| symmetry.permute_state(permutation, values))
+        .collect();
+    let mut steps = Vec::new();
+    for (index, (tree, _)) in links.iter().enumerate() {
+        let tree = symmetry.permute_tree(&permutations[index], *tree);
+        let (before, after) = (&states[index], &states[index + 1]);
+        let step = successors(rules, tree, before).into_iter().find(|(_, successor)| successor == after);
+        let (picks, _) = step.expect("the symmetry check covers the whole orbit");
+        steps.push((tree, picks, after.clone()));
+    }
+    (states[0].clone(), steps)
+}
+
+/// Returns the tree of the step between two canonical states, and the permutation that canonicalises its
+/// successor.
+fn find_link(
+    rules: &RuleSet,
+    symmetry: &Symmetry,
+    layout: &Layout,
+    from: &[u32],
+    to: &[u32],
+) -> (u32, Permutation) {
+    let mut scratch = SymmetryScratch::default();
+    let mut words = vec![0; layout.words];
+    let steps = (0..rules.forest.trees.len() as u32)
+        .filter(|&tree| rules.forest.trees[tree as usize].kind == TreeKind::Step);
+    for tree in steps {
+        for (_, after) in successors(rules, tree, from) {
+            layout.encode(&after, &mut words);
+            scratch.reset_parent();
+            symmetry.canonicalize(layout, &words.clone(), &mut words, &mut scratch);
+            if layout.decode(&words) == to {
+                return (tree, scratch.permutation);
+            }
+        }
+    }
+    unreachable!("every canonical state represents a successor of its parent")
+}
+
+/// Returns the picks and successors of a tree in a state. All footprints that it needs must be known.
+fn successors(rules: &RuleSet, tree: u32, values: &[u32]) -> Vec<(Vec<u32>, Vec<u32>)> {
+    let mut observe = |observation| rules.evaluate_observation(values, observation);
+    let branches = rules.enabled_branches(tree, &mut observe).unwrap_or_default();
+    let after = |(picks, leaf)| {
+        let Leaf::Outcome(outcome) = leaf else { return None };
+        let mut after = values.to_vec();
+        for (slot, value) in rules.outcome_change(outcome, &mut observe).ok()? {
+            after[slot as usize] = value;
+        }
+        Some((picks, after))
+    };
+    branches.into_iter().filter_map(after).collect()
+}

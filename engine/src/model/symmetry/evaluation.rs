@@ -1,0 +1,96 @@
+//! Evaluation of trees on a state that is given as a list of slot values.
+
+use crate::model::expand::MissingUpdate;
+use crate::model::rules::{Gap, Leaf, Node, NodeId, Observation, RuleSet, WalkEnd};
+
+/// The picks of a path through a tree, and its leaf.
+pub type TreeBranch = (Vec<u32>, Leaf);
+
+/// A list of (slot, new value) pairs, sorted by slot.
+pub type Change = Vec<(u32, u32)>;
+
+impl RuleSet {
+    /// Evaluates an observation. Slots beyond the end of `values` hold 0.
+    pub fn evaluate_observation(&self, values: &[u32], observation: Observation) -> u32 {
+        let value = |slot: u32| values.get(slot as usize).copied().unwrap_or(0);
+        match observation {
+            Observation::Slot(slot) => value(slot),
+            Observation::View(view) => {
+                let view = &self.views[view as usize];
+                view.results[value(view.slot) as usize]
+            }
+            Observation::Size(group) => {
+                self.groups[group as usize].slots.iter().filter(|&&slot| value(slot) != 0).count() as u32
+            }
+            Observation::Next { group, after } => {
+                let mut slots = self.groups[group as usize].slots.iter().enumerate().skip(after as usize);
+                slots.find(|&(_, &slot)| value(slot) != 0).map_or(0, |(position, _)| position as u32 + 1)
+            }
+        }
+    }
+
+    /// Returns all enabled branches of `tree`, or the first gap with its picks.
+    pub fn enabled_branches(
+        &self,
+        tree: u32,
+        observe: &mut dyn FnMut(Observation) -> u32,
+    ) -> Result<Vec<TreeBranch>, (Gap, Vec<u32>)> {
+        let mut branches = Vec::new();
+        self.collect_branches(
+            self.forest.trees[tree as usize].root,
+            &mut Vec::new(),
+            observe,
+            &mut branches,
+        )?;
+        Ok(branches)
+    }
+
+    fn collect_branches(
+        &self,
+        from: NodeId,
+        picks: &mut Vec<u32>,
+        observe: &mut dyn FnMut(Observation) -> u32,
+        branches: &mut Vec<TreeBranch>,
+    ) -> Result<(), (Gap, Vec<u32>)> {
+        match self.forest.walk(from, &mut *observe) {
+            WalkEnd::Leaf(Leaf::Disabled) => {}
+            WalkEnd::Leaf(leaf) => branches.push((picks.clone(), leaf)),
+            WalkEnd::Gap(gap) => return Err((gap, picks.clone())),
+            WalkEnd::Choice(node) => {
+                let Node::Choose { children } = self.forest.node(node) else {
+                    unreachable!("a walk stops with Choice at choices only")
+                };
+                for (pick, &child) in self.forest.choices(children).iter().enumerate() {
+                    picks.push(pick as u32);
+                    self.collect_branches(child, picks, observe, branches)?;
+                    picks.pop();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the values that an outcome writes. Old values are observed only where a blind update needs
+    /// them.
+    pub fn outcome_change(
+        &self,
+        outcome: u32,
+        observe: &mut dyn FnMut(Observation) -> u32,
+    ) -> Result<Change, MissingUpdate> {
+        let outcome = &self.outcomes[outcome as usize];
+        let mut after = outcome.writes.clone();
+        for &operator in &outcome.operators {
+            let update = &self.operators[operator as usize];
+            let written = after.iter().position(|&(slot, _)| slot == update.slot);
+            let before =
+                written.map_or_else(|| observe(Observation::Slot(update.slot)), |index| after[index].1);
+            let value = update.apply(before).ok_or(MissingUpdate { operator, before })?;
+            match written {
+                Some(index) => after[index].1 = value,
+                None => after.push((update.slot, value)),
+            }
+        }
+        after.sort_unstable();
+        Ok(after)
+    }
+}

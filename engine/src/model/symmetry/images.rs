@@ -1,0 +1,343 @@
+//! The action of the symmetry group on slot values, trees and groups of slots.
+//!
+//! A *cell* is a (slot, value) pair. Python supplies the image of each cell under each adjacent
+//! transposition, and the images under all other permutations are derived from those. This module checks that
+//! the result is a group action and that default values map to default values. A state can then be permuted
+//! cell by cell.
+
+use serde::{Deserialize, Serialize};
+
+use super::permutations::{ClassPermutations, MAX_ATOMS, swap_adjacent};
+use crate::model::store::hash;
+
+/// The largest shift applied to the weights of later slots, in bits.
+const MAX_WEIGHT_SHIFT: u32 = 36;
+
+/// An element of the symmetry group: one permutation number for each class of atoms.
+pub type Permutation = Vec<u32>;
+
+/// The images of new cells, trees and groups under one adjacent transposition.
+#[derive(Default)]
+pub struct SwapImages {
+    pub cells: Vec<(u32, u32)>,
+    pub trees: Vec<u32>,
+    pub groups: Vec<u32>,
+}
+
+/// Images, indexed by class, permutation and item.
+type Images = Vec<Vec<Vec<u32>>>;
+
+#[derive(Serialize, Deserialize)]
+pub struct Symmetry {
+    pub classes: Vec<ClassPermutations>,
+    /// Every permutation with its inverse. The identity comes first.
+    pub permutations: Vec<(Permutation, Permutation)>,
+    pub cells: Vec<(u32, u32)>,
+    pub cell_ids: CellIds,
+    pub images: Images,
+    trees: Images,
+    groups: Images,
+    /// The images of the cells under each adjacent transposition.
+    swaps: Vec<Vec<u32>>,
+    /// A random weight for each (cell, atom) pair. Pairs that a permutation maps to each other have the same
+    /// weight, and default values have weight 0.
+    pub weights: Vec<u64>,
+    weight_count: u64,
+    /// For each slot, whether some permutation moves one of its cells.
+    is_moved: Vec<bool>,
+    /// For each slot, whether a symmetry check has assumed that no permutation moves its cells.
+    is_assumed_fixed: Vec<bool>,
+    /// The number of comparisons that symmetry checks have made.
+    pub comparisons: u64,
+    /// The limit on `comparisons`, before the allowance for each visited state.
+    pub max_comparisons: Option<u64>,
+    /// The order of the group.
+    pub order: u32,
+    pub atoms: usize,
+}
+
+/// The id of each cell, by slot and value.
+#[derive(Default, Serialize, Deserialize)]
+pub struct CellIds {
+    /// The start and the capacity of each slot's table in `ids`.
+    spans: Vec<(u32, u32)>,
+    ids: Vec<u32>,
+}
+
+impl CellIds {
+    #[inline]
+    pub fn get(&self, slot: u32, value: u32) -> u32 {
+        self.ids[(self.spans[slot as usize].0 + value) as usize]
+    }
+
+    fn find(&self, (slot, value): (u32, u32)) -> Option<u32> {
+        let (start, capacity) = *self.spans.get(slot as usize)?;
+        (value < capacity).then(|| self.ids[(start + value) as usize]).filter(|&cell| cell != u32::MAX)
+    }
+
+    fn put(&mut self, (slot, value): (u32, u32), cell: u32) {
+        if self.spans.len() <= slot as usize {
+            self.spans.resize(slot as usize + 1, (0, 0));
+        }
+        let (start, capacity) = self.spans[slot as usize];
+        if value >= capacity {
+            // A moved table leaves a hole; doubling keeps the holes smaller than the tables.
+            let span = (self.ids.len() as u32, (value + 1).max(2 * capacity));
+            self.ids.extend_from_within(start as usize..(start + capacity) as usize);
+            self.ids.resize((span.0 + span.1) as usize, u32::MAX);
+            self.spans[slot as usize] = span;
+        }
+        self.ids[(self.spans[slot as usize].0 + value) as usize] = cell;
+    }
+}
+
+impl Symmetry {
+    pub fn new(sizes: &[usize]) -> Result<Symmetry, String> {
+        if sizes.iter().any(|size| !(2..=MAX_ATOMS).contains(size)) {
+            return Err(format!("a symmetry class must have 2 to {MAX_ATOMS} atoms"));
+        }
+        let classes: Vec<ClassPermutations> =
+            sizes.iter().map(|&size| ClassPermutations::new(size)).collect();
+        let images: Images = classes.iter().map(|class| vec![Vec::new(); class.all.len()]).collect();
+        Ok(Symmetry {
+            permutations: enumerate_group(&classes),
+            cells: Vec::new(),
+            cell_ids: CellIds::default(),
+            trees: images.clone(),
+            groups: images.clone(),
+            images,
+            swaps: vec![Vec::new(); classes.iter().map(|class| class.size - 1).sum()],
+            weights: Vec::new(),
+            weight_count: 0,
+            is_moved: Vec::new(),
+            is_assumed_fixed: Vec::new(),
+            comparisons: 0,
+            max_comparisons: None,
+            order: classes.iter().map(|class| class.all.len() as u32).product(),
+            atoms: sizes.iter().sum(),
+            classes,
+        })
+    }
+
+    /// Returns the class and the position of each adjacent transposition.
+    fn adjacent_swaps(&self) -> Vec<(usize, usize)> {
+        let positions = |(class, permutations): (usize, &ClassPermutations)| {
+            (0..permutations.size - 1).map(move |position| (class, position))
+        };
+        self.classes.iter().enumerate().flat_map(positions).collect()
+    }
+
+    /// Adds cells, trees and groups. Each transposition in `swaps` must permute the new items among
+    /// themselves.
+    pub fn extend(&mut self, cells: &[(u32, u32)], swaps: &[SwapImages]) -> Result<(), String> {
+        if swaps.len() != self.swaps.len() {
+            return Err(format!("expected images for {} adjacent transpositions", self.swaps.len()));
+        }
+        for &cell in cells {
+            self.cell_ids.put(cell, self.cells.len() as u32);
+            self.cells.push(cell);
+        }
+        let first_new = self.swaps.first().map_or(0, Vec::len);
+        for (swap, supplied) in swaps.iter().enumerate() {
+            for (&from, &to) in cells.iter().zip(&supplied.cells) {
+                let number = self.cell_ids.find(to).ok_or("a transposition maps to an unregistered cell")?;
+                if (from.1 == 0) != (to.1 == 0) {
+                    return Err(String::from("a transposition swaps a default and a non-default value"));
+                }
+                self.swaps[swap].push(number);
+            }
+        }
+        self.update_moved_slots(first_new)?;
+        let adjacent_swaps = self.adjacent_swaps();
+        let new: Vec<&[u32]> = self.swaps.iter().map(|images| &images[first_new..]).collect();
+        extend_images(&self.classes, &adjacent_swaps, &mut self.images, &new)?;
+        let trees: Vec<&[u32]> = swaps.iter().map(|swap| &swap.trees[..]).collect();
+        extend_images(&self.classes, &adjacent_swaps, &mut self.trees, &trees)?;
+        let groups: Vec<&[u32]> = swaps.iter().map(|swap| &swap.groups[..]).collect();
+        extend_images(&self.classes, &adjacent_swaps, &mut self.groups, &groups)?;
+        self.assign_weights(first_new);
+        Ok(())
+    }
+
+    fn update_moved_slots(&mut self, first_new: usize) -> Result<(), String> {
+        let slots = self.cells.iter().map(|&(slot, _)| slot as usize + 1).max().unwrap_or(0);
+        self.is_moved.resize(slots, false);
+        self.is_assumed_fixed.resize(slots, false);
+        for cell in first_new..self.cells.len() {
+            let slot = self.cells[cell].0 as usize;
+            self.is_moved[slot] |= self.swaps.iter().any(|images| images[cell] != cell as u32);
+            if self.is_moved[slot] && self.is_assumed_fixed[slot] {
+                return Err(String::from("a transposition moves a slot that was assumed to be fixed"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether every permutation fixes all known cells of a slot.
+    pub fn is_fixed(&self, slot: u32) -> bool {
+        !self.is_moved[slot as usize]
+    }
+
+    /// Makes `extend` fail if a permutation moves a later cell of these slots.
+    pub fn assume_fixed(&mut self, slots: &[u32]) {
+        slots.iter().for_each(|&slot| self.is_assumed_fixed[slot as usize] = true);
+    }
+
+    /// Assigns a random weight to each orbit of (cell, atom) pairs among the new cells.
+    fn assign_weights(&mut self, first_new: usize) {
+        let atoms = self.atoms;
+        let adjacent_swaps = self.adjacent_swaps();
+        let class_starts: Vec<usize> = (0..self.classes.len())
+            .map(|class| self.classes[..class].iter().map(|class| class.size).sum())
+            .collect();
+        self.weights.resize(self.cells.len() * atoms, 0);
+        for cell in first_new..self.cells.len() {
+            for atom in 0..atoms {
+                if self.cells[cell].1 == 0 || self.weights[cell * atoms + atom] != 0 {
+                    continue;
+                }
+                self.weight_count += 1;
+                // Earlier slots get larger weights, so that most steps keep the order of the atoms. A
+                // canonical state then differs little from its parent, which the store and the expander need
+                // for speed.
+                let weight = hash(self.weight_count) >> (6 + self.cells[cell].0.min(MAX_WEIGHT_SHIFT)) | 1;
+                let mut stack = vec![(cell, atom)];
+                while let Some((cell, atom)) = stack.pop() {
+                    if self.weights[cell * atoms + atom] == 0 {
+                        self.weights[cell * atoms + atom] = weight;
+                        stack.extend(adjacent_swaps.iter().zip(&self.swaps).map(
+                            |(&(class, position), images)| {
+                                let (first, size) = (class_starts[class], self.classes[class].size);
+                                let is_in_class = (first..first + size).contains(&atom);
+                                let atom = if is_in_class {
+                                    first + swap_adjacent(atom - first, position)
+                                } else {
+                                    atom
+                                };
+                                (images[cell] as usize, atom)
+                            },
+                        ));
+                    }
+                }
+            }
+        }
+    }
+
+    #[inline]
+    pub fn permute_cell(&self, permutation: &[u32], cell: u32) -> u32 {
+        apply_permutation(&self.images, permutation, cell)
+    }
+
+    pub fn permute_tree(&self, permutation: &[u32], tree: u32) -> u32 {
+        apply_permutation(&self.trees, permutation, tree)
+    }
+
+    pub fn permute_group(&self, permutation: &[u32], group: u32) -> u32 {
+        apply_permutation(&self.groups, permutation, group)
+    }
+
+    /// Returns the image of a (slot, value) pair.
+    pub fn permute_value(&self, permutation: &[u32], slot: u32, value: u32) -> (u32, u32) {
+        self.cells[self.permute_cell(permutation, self.cell_ids.get(slot, value)) as usize]
+    }
+
+    pub fn permute_slot(&self, permutation: &[u32], slot: u32) -> u32 {
+        self.permute_value(permutation, slot, 0).0
+    }
+
+    /// Returns the permutation that applies `first` and then `second`.
+    pub fn compose(&self, first: &[u32], second: &[u32]) -> Permutation {
+        let pairs = first.iter().zip(second);
+        self.classes
+            .iter()
+            .zip(pairs)
+            .map(|(class, (&first, &second))| class.compose(first, second))
+            .collect()
+    }
+
+    /// Returns the image of a state.
+    pub fn permute_state(&self, permutation: &[u32], values: &[u32]) -> Vec<u32> {
+        let mut after = vec![0; self.cell_ids.spans.len().max(values.len())];
+        for (slot, &value) in values.iter().enumerate().filter(|&(_, &value)| value != 0) {
+            let (slot, value) = self.permute_value(permutation, slot as u32, value);
+            after[slot as usize] = value;
+        }
+        after
+    }
+}
+
+fn enumerate_group(classes: &[ClassPermutations]) -> Vec<(Permutation, Permutation)> {
+    classes.iter().fold(vec![(Vec::new(), Vec::new())], |prefixes, class| {
+        let extend_prefix = |(forward, inverse): &(Permutation, Permutation)| {
+            let (forward, inverse) = (forward.clone(), inverse.clone());
+            (0..class.all.len() as u32).map(move |next| {
+                ([&forward[..], &[next]].concat(), [&inverse[..], &[class.inverse(next)]].concat())
+            })
+        };
+        prefixes.iter().flat_map(extend_prefix).collect()
+    })
+}
+
+#[inline]
+fn apply_permutation(images: &Images, permutation: &[u32], item: u32) -> u32 {
+    let mut item = item;
+    for (class, &number) in images.iter().zip(permutation) {
+        if number != 0 {
+            item = class[number as usize][item as usize];
+        }
+    }
+    item
+}
+
+/// Derives the images of new items under all permutations. Fails unless they form a group action.
+fn extend_images(
+    classes: &[ClassPermutations],
+    adjacent_swaps: &[(usize, usize)],
+    images: &mut Images,
+    new: &[&[u32]],
+) -> Result<(), String> {
+    let first_new = images.first().map_or(0, |class| class[0].len());
+    let count = new.first().map_or(0, |images| images.len());
+    let index_of = |item: u32| (item as usize).checked_sub(first_new).filter(|&position| position < count);
+    if new.iter().any(|images| images.len() != count || images.iter().any(|&item| index_of(item).is_none())) {
+        return Err(String::from("a transposition does not permute the new items among themselves"));
+    }
+    if count == 0 {
+        return Ok(());
+    }
+    let swap = |number: usize, item: u32| new[number][item as usize - first_new];
+    let mut first = 0;
+    for (class, images) in classes.iter().zip(images.iter_mut()) {
+        images[0].extend(first_new as u32..(first_new + count) as u32);
+        for permutation in 1..class.all.len() {
+            let (position, before) = class.derivations[permutation];
+            for item in first_new..first_new + count {
+                let image = swap(first + position, images[before as usize][item]);
+                images[permutation].push(image);
+            }
+        }
+        for permutation in 0..class.all.len() as u32 {
+            for position in 0..class.size - 1 {
+                let after = class.after_swap(permutation, position) as usize;
+                let is_same = |item: usize| {
+                    images[after][item] == swap(first + position, images[permutation as usize][item])
+                };
+                if !(first_new..first_new + count).all(is_same) {
+                    return Err(String::from("the transpositions do not form a group action"));
+                }
+            }
+        }
+        first += class.size - 1;
+    }
+    for (swap_a, (class, _)) in adjacent_swaps.iter().enumerate() {
+        for (swap_b, _) in
+            adjacent_swaps.iter().enumerate().filter(|(_, (other_class, _))| other_class != class)
+        {
+            let mut items = (first_new as u32)..(first_new + count) as u32;
+            if !items.all(|item| swap(swap_a, swap(swap_b, item)) == swap(swap_b, swap(swap_a, item))) {
+                return Err(String::from("transpositions of different classes do not commute"));
+            }
+        }
+    }
+    Ok(())
+}

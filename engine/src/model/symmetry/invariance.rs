@@ -1,0 +1,336 @@
+//! Symmetry checks: whether a tree is invariant under all permutations. Each check is a property with its own
+//! footprints.
+//!
+//! A check runs on a canonical state. It compares the tree's result there with the result of the permuted
+//! tree on each permuted state. Observations of a permuted state are translated to observations of the
+//! original one, so the verdict depends only on the values read, and can be cached in a decision tree.
+
+use super::evaluation::{Change, TreeBranch};
+use super::images::{Permutation, Symmetry};
+use crate::model::expand::{Miss, MissingUpdate};
+use crate::model::rules::{Contradiction, Leaf, Observation, RuleSet, TreeKind};
+
+/// A query that Python must answer before a symmetry check can finish.
+pub enum MissingRule {
+    Footprint(Miss),
+    Update(MissingUpdate),
+}
+
+/// An impossible (slot, value) pair that represents an exception.
+const RAISED: (u32, u32) = (u32::MAX, u32::MAX);
+
+/// A symmetry check of one state, with the observations made so far.
+pub struct SymmetryCheck<'a> {
+    rules: &'a RuleSet,
+    symmetry: &'a Symmetry,
+    /// The action of the same permutations on the abstract model, if there is one.
+    abstract_symmetry: Option<&'a Symmetry>,
+    values: &'a [u32],
+    observed: Vec<(Observation, u32)>,
+    /// Slots that were assumed to be fixed by all permutations, so that blind updates of them are symmetric.
+    assumed_fixed: Vec<u32>,
+}
+
+impl<'a> SymmetryCheck<'a> {
+    pub fn new(
+        rules: &'a RuleSet,
+        symmetry: &'a Symmetry,
+        abstract_symmetry: Option<&'a Symmetry>,
+        values: &'a [u32],
+    ) -> SymmetryCheck<'a> {
+        SymmetryCheck {
+            rules,
+            symmetry,
+            abstract_symmetry,
+            values,
+            observed: Vec::new(),
+            assumed_fixed: Vec::new(),
+        }
+    }
+
+    /// Returns the first permutation under which `tree` is not invariant in this state.
+    pub fn find_asymmetry(&mut self, tree: u32) -> Result<Option<Permutation>, MissingRule> {
+        for (permutation, inverse) in &self.symmetry.permutations {
+            if !self.is_invariant(tree, permutation, inverse)? {
+                return Ok(Some(permutation.clone()));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns whether the permuted result of `tree` equals the result of the permuted tree on the permuted
+    /// state.
+    fn is_invariant(&mut self, tree: u32, permutation: &[u32], inverse: &[u32]) -> Result<bool, MissingRule> {
+        let (rules, symmetry) = (self.rules, self.symmetry);
+        let permuted_tree = symmetry.permute_tree(permutation, tree);
+        let original = rules.enabled_branches(tree, &mut |observation| self.observe(observation)).map_err(
+            |(gap, picks)| {
+                MissingRule::Footprint(Miss { gap, tree, picks, values: self.values.to_vec(), direct: None })
+            },
+        )?;
+        let permuted = rules
+            .enabled_branches(permuted_tree, &mut |observation| {
+                self.observe_permuted(permutation, inverse, observation)
+            })
+            .map_err(|(gap, picks)| {
+                let values = symmetry.permute_state(permutation, self.values);
+                MissingRule::Footprint(Miss { gap, tree: permuted_tree, picks, values, direct: None })
+            })?;
+        let kind = rules.forest.trees[tree as usize].kind;
+        if kind == TreeKind::Mapping {
+            return Ok(
+                self.mapped_values(&original, Some(permutation)) == self.mapped_values(&permuted, None)
+            );
+        }
+        if kind != TreeKind::Step {
+            let results = |branches: &[TreeBranch]| {
+                branches.iter().map(|(_, leaf)| comparable_result(*leaf)).collect::<Vec<_>>()
+            };
+            return Ok(results(&original) == results(&permuted));
+        }
+        // Compare the recorded writes first. They can differ and still have the same effect, so fall back to
+        // comparing the actual changes, which reads every written slot.
+        let effects =
+            (self.recorded_effects(&original, Some(permutation)), self.recorded_effects(&permuted, None));
+        if effects.0.is_some() && effects.0 == effects.1 {
+            return Ok(true);
+        }
+        let mut changes = Vec::new();
+        for (_, leaf) in &original {
+            let change = self.actual_change(*leaf, &mut |check, observation| check.observe(observation))?;
+            changes.push(self.permute_change(change, permutation));
+        }
+        let mut permuted_changes = Vec::new();
+        for (_, leaf) in &permuted {
+            permuted_changes.push(self.actual_change(*leaf, &mut |check, observation| {
+                check.observe_permuted(permutation, inverse, observation)
+            })?);
+        }
+        changes.sort_unstable();
+        permuted_changes.sort_unstable();
+        Ok(changes == permuted_changes)
+    }
+
+    /// Returns the nonzero values that a mapping assigns to abstract variables, optionally permuted.
+    fn mapped_values(&self, branches: &[TreeBranch], permutation: Option<&[u32]>) -> Vec<Change> {
+        let assigned = |(_, leaf): &TreeBranch| {
+            let Leaf::Outcome(outcome) = *leaf else { return vec![RAISED] };
+            let writes = self.rules.outcomes[outcome as usize].writes.iter().copied();
+            let mut change: Change = writes.filter(|&(_, value)| value != 0).collect();
+            if let (Some(permutation), Some(symmetry)) = (permutation, self.abstract_symmetry) {
+                change
+                    .iter_mut()
+                    .for_each(|cell| *cell = symmetry.permute_value(permutation, cell.0, cell.1));
+            }
+            change.sort_unstable();
+            change
+        };
+        branches.iter().map(assigned).collect()
+    }
+
+    /// Evaluates an observation on this state, and records it once.
+    fn observe(&mut self, observation: Observation) -> u32 {
+        if let Some(&(_, value)) = self.observed.iter().find(|(recorded, _)| *recorded == observation) {
+            return value;
+        }
+        let value = self.rules.evaluate_observation(self.values, observation);
+        self.observed.push((observation, value));
+        value
+    }
+
+    /// Evaluates an observation on the permuted state, by observing this one.
+    fn observe_permuted(&mut self, permutation: &[u32], inverse: &[u32], observation: Observation) -> u32 {
+        let symmetry = self.symmetry;
+        match observation {
+            Observation::Slot(slot) => {
+                let source = symmetry.permute_slot(inverse, slot);
+                let value = self.observe(Observation::Slot(source));
+                symmetry.permute_value(permutation, source, value).1
+            }
+            Observation::View(view) => {
+                let view = &self.rules.views[view as usize];
+                view.results
+                    [self.observe_permuted(permutation, inverse, Observation::Slot(view.slot)) as usize]
+            }
+            Observation::Size(group) => {
+                self.observe(Observation::Size(symmetry.permute_group(inverse, group)))
+            }
+            Observation::Next { group, after } => {
+                // The source group orders its members differently, so all of them must be listed.
+                let (source, slots) =
+                    (symmetry.permute_group(inverse, group), &self.rules.groups[group as usize].slots);
+                let (mut first, mut position) = (0, 0);
+                loop {
+                    position = self.observe(Observation::Next { group: source, after: position });
+                    if position == 0 {
+                        return first;
+                    }
+                    let member = self.rules.groups[source as usize].slots[position as usize - 1];
+                    let image = symmetry.permute_slot(permutation, member);
+                    let rank = slots.iter().position(|&slot| slot == image);
+                    let rank = rank.expect("a permutation maps a group onto its image") as u32 + 1;
+                    if rank > after && (first == 0 || rank < first) {
+                        first = rank;
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the sorted writes and blind updates of all branches; `None` if a blind update is on a slot
+    /// that permutations move.
+    fn recorded_effects(
+        &mut self,
+        branches: &[TreeBranch],
+        permutation: Option<&[u32]>,
+    ) -> Option<Vec<(Change, Vec<u32>)>> {
+        let mut effects = Vec::new();
+        for (_, leaf) in branches {
+            let Leaf::Outcome(outcome) = *leaf else {
+                effects.push((vec![RAISED], Vec::new()));
+                continue;
+            };
+            let outcome = &self.rules.outcomes[outcome as usize];
+            for &operator in &outcome.operators {
+                let slot = self.rules.operators[operator as usize].slot;
+                if !self.symmetry.is_fixed(slot) {
+                    return None;
+                }
+                self.assumed_fixed.push(slot);
+            }
+            let mut change = outcome.writes.clone();
+            if let Some(permutation) = permutation {
+                change = self.permute_change(change, permutation);
+            }
+            change.sort_unstable();
+            effects.push((change, outcome.operators.clone()));
+        }
+        effects.sort_unstable();
+        Some(effects)
+    }
+
+    /// Returns the slots that one branch actually changes, with their new values.
+    fn actual_change(
+        &mut self,
+        leaf: Leaf,
+        observe: &mut dyn FnMut(&mut Self, Observation) -> u32,
+    ) -> Result<Change, MissingRule> {
+        let Leaf::Outcome(outcome) = leaf else { return Ok(vec![RAISED]) };
+        let rules = self.rules;
+        let mut change = rules
+            .outcome_change(outcome, &mut |observation| observe(self, observation))
+            .map_err(MissingRule::Update)?;
+        change.retain(|&(slot, value)| observe(self, Observation::Slot(slot)) != value);
+        Ok(change)
+    }
+
+    fn permute_change(&self, change: Change, permutation: &[u32]) -> Change {
+        let permute_cell = |(slot, value)| {
+            if (slot, value) == RAISED {
+                RAISED
+            } else {
+                self.symmetry.permute_value(permutation, slot, value)
+            }
+        };
+        let mut moved: Change = change.into_iter().map(permute_cell).collect();
+        moved.sort_unstable();
+        moved
+    }
+}
+
+/// Returns a comparable result. All exceptions are equal, because their messages may name nodes.
+fn comparable_result(leaf: Leaf) -> u32 {
+    match leaf {
+        Leaf::Outcome(value) => value,
+        Leaf::Disabled | Leaf::Raised(_) => u32::MAX,
+    }
+}
+
+impl RuleSet {
+    /// Runs the symmetry check `tree` on a state, and records its footprint.
+    pub fn learn_symmetry_check(
+        &mut self,
+        tree: u32,
+        values: &[u32],
+        abstract_symmetry: Option<&Symmetry>,
+    ) -> Result<(), MissingRule> {
+        let (Some(symmetry), TreeKind::StepSymmetry(subject) | TreeKind::PropertySymmetry(subject)) =
+            (&self.symmetry, self.forest.trees[tree as usize].kind)
+        else {
+            unreachable!("the tree is a symmetry check, so symmetry reduction is on")
+        };
+        let mut check = SymmetryCheck::new(self, symmetry, abstract_symmetry, values);
+        let is_invariant = check.find_asymmetry(subject)?.is_none();
+        let SymmetryCheck { observed, assumed_fixed, .. } = check;
+        let path: Vec<(i64, u32)> = observed
+            .into_iter()
+            .map(|(observation, value)| (i64::from(self.intern_observation(observation)), value))
+            .collect();
+        self.symmetry.iter_mut().for_each(|symmetry| {
+            symmetry.assume_fixed(&assumed_fixed);
+            symmetry.comparisons += u64::from(symmetry.order);
+        });
+        let learned = self.learn(tree, &path, Leaf::Outcome(u32::from(is_invariant)));
+        let Err(Contradiction { .. }) = learned else { return Ok(()) };
+        unreachable!("a symmetry check is deterministic")
+    }
+}
+
+/// Explains why `tree` is not symmetric in a state. Returns the permuted tree that differs, the permutation
+/// as (atom, image) pairs, and the pairs of atoms whose transposition is still a symmetry throughout the
+/// orbit.
+pub fn explain_asymmetry(
+    rules: &RuleSet,
+    abstract_symmetry: Option<&Symmetry>,
+    tree: u32,
+    values: &[u32],
+) -> Result<Asymmetry, MissingRule> {
+    let Some(symmetry) = &rules.symmetry else { unreachable!("symmetry reduction is on") };
+    let permutation = SymmetryCheck::new(rules, symmetry, abstract_symmetry, values)
+        .find_asymmetry(tree)?
+        .unwrap_or_default();
+    let permuted_tree = symmetry.permute_tree(&permutation, tree);
+    let (mut moved, mut symmetric) = (Pairs::new(), Pairs::new());
+    let mut first = 0;
+    for (number, class) in symmetry.classes.iter().enumerate() {
+        for atom in 0..class.size {
+            let to = permutation
+                .get(number)
+                .map_or(atom, |&number_in_class| usize::from(class.all[number_in_class as usize][atom]));
+            if to != atom {
+                moved.push((first + atom, first + to));
+            }
+            for other in atom + 1..class.size {
+                let mut swap: Permutation = vec![0; symmetry.classes.len()];
+                swap[number] = class.transpositions[atom * class.size + other];
+                if is_invariant_on_orbit(rules, (symmetry, abstract_symmetry), tree, values, &swap)? {
+                    symmetric.push((first + atom, first + other));
+                }
+            }
+        }
+        first += class.size;
+    }
+    Ok((permuted_tree, moved, symmetric))
+}
+
+/// Pairs of atoms. Atoms are numbered consecutively, class by class.
+type Pairs = Vec<(usize, usize)>;
+pub type Asymmetry = (u32, Pairs, Pairs);
+
+fn is_invariant_on_orbit(
+    rules: &RuleSet,
+    (symmetry, abstract_symmetry): (&Symmetry, Option<&Symmetry>),
+    tree: u32,
+    values: &[u32],
+    swap: &[u32],
+) -> Result<bool, MissingRule> {
+    for (permutation, _) in &symmetry.permutations {
+        let permuted_state = symmetry.permute_state(permutation, values);
+        // A transposition is its own inverse.
+        let mut check = SymmetryCheck::new(rules, symmetry, abstract_symmetry, &permuted_state);
+        if !check.is_invariant(symmetry.permute_tree(permutation, tree), swap, swap)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

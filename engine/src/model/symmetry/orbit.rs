@@ -1,0 +1,370 @@
+//! Canonicalisation: maps each state to the representative of its orbit.
+//!
+//! Each atom gets a signature, the sum of the random weights of the state's cells for that atom. Permuting a
+//! state permutes the signatures, so sorting the atoms by signature maps all states of an orbit to the same
+//! one. Atoms with equal signatures can usually be swapped without changing the state. If not, all remaining
+//! orders are tried and the least state is chosen. Correctness does not depend on the weights: a collision
+//! only means more orders to try.
+
+use super::images::{Permutation, Symmetry};
+use crate::model::layout::Layout;
+use crate::model::store::hash;
+
+/// One thread's reusable buffers for canonicalisation.
+#[derive(Default)]
+pub struct SymmetryScratch {
+    /// The signatures of the parent state; empty until they are computed.
+    parent_signatures: Vec<u64>,
+    signatures: Vec<u64>,
+    /// The permutation that produced the last canonical state.
+    pub permutation: Permutation,
+    /// The nonzero cells of the state.
+    cells: Vec<u32>,
+    /// For each atom, the first atom that it can be swapped with without changing the state.
+    twins: Vec<usize>,
+    images: Vec<u32>,
+    least: Vec<u32>,
+}
+
+impl SymmetryScratch {
+    /// Must be called when the parent state changes.
+    pub fn reset_parent(&mut self) {
+        self.parent_signatures.clear();
+    }
+}
+
+impl Symmetry {
+    /// Replaces the state in `words`, a successor of `parent`, by its canonical state. Returns the orbit
+    /// size.
+    #[inline]
+    pub fn canonicalize(
+        &self,
+        layout: &Layout,
+        parent: &[u64],
+        words: &mut [u64],
+        scratch: &mut SymmetryScratch,
+    ) -> u32 {
+        self.compute_signatures(layout, parent, words, scratch);
+        let has_no_ties = self.sort_atoms(scratch);
+        if has_no_ties && scratch.permutation.iter().all(|&permutation| permutation == 0) {
+            return self.order;
+        }
+        self.list_cells(layout, words, scratch);
+        let stabilizer_size = if has_no_ties { 1 } else { self.break_ties(layout, words, scratch) };
+        words.fill(0);
+        for &cell in &scratch.cells {
+            let (slot, value) = self.cells[self.permute_cell(&scratch.permutation, cell) as usize];
+            let field = layout.fields[slot as usize];
+            words[field.word as usize] |= u64::from(value) << field.shift;
+        }
+        self.order / stabilizer_size
+    }
+
+    /// Computes the signatures incrementally from those of the parent.
+    fn compute_signatures(
+        &self,
+        layout: &Layout,
+        parent: &[u64],
+        words: &[u64],
+        scratch: &mut SymmetryScratch,
+    ) {
+        if scratch.parent_signatures.is_empty() {
+            scratch.parent_signatures.resize(self.atoms, 0);
+            for (index, &word) in parent.iter().enumerate() {
+                self.update_signatures(layout, index, (0, word), word, &mut scratch.parent_signatures);
+            }
+        }
+        scratch.signatures.clone_from(&scratch.parent_signatures);
+        for (index, (&old, &new)) in parent.iter().zip(words).enumerate() {
+            self.update_signatures(layout, index, (old, new), old ^ new, &mut scratch.signatures);
+        }
+    }
+
+    /// Updates the signatures for the slots of one word that differ between `old` and `new`.
+    #[inline]
+    fn update_signatures(
+        &self,
+        layout: &Layout,
+        index: usize,
+        (old, new): (u64, u64),
+        mut changed: u64,
+        signatures: &mut [u64],
+    ) {
+        while changed != 0 {
+            let slot = layout.owners[index][changed.trailing_zeros() as usize];
+            let field = layout.fields[slot as usize];
+            changed &= !(field.mask << field.shift);
+            let weights = |word: u64| {
+                let cell = self.cell_ids.get(slot, (word >> field.shift & field.mask) as u32) as usize;
+                &self.weights[cell * self.atoms..(cell + 1) * self.atoms]
+            };
+            for ((signature, &old), &new) in signatures.iter_mut().zip(weights(old)).zip(weights(new)) {
+                *signature = signature.wrapping_add(new).wrapping_sub(old);
+            }
+        }
+    }
+
+    fn list_cells(&self, layout: &Layout, words: &[u64], scratch: &mut SymmetryScratch) {
+        scratch.cells.clear();
+        for (index, &word) in words.iter().enumerate() {
+            let mut remaining = word;
+            while remaining != 0 {
+                let slot = layout.owners[index][remaining.trailing_zeros() as usize];
+                let field = layout.fields[slot as usize];
+                remaining &= !(field.mask << field.shift);
+                scratch.cells.push(self.cell_ids.get(slot, (word >> field.shift & field.mask) as u32));
+            }
+        }
+    }
+
+    /// Sorts the atoms of each class by signature, and then by number. Returns false if there are ties.
+    fn sort_atoms(&self, scratch: &mut SymmetryScratch) -> bool {
+        scratch.permutation.clear();
+        let (mut first, mut has_no_ties) = (0, true);
+        for class in &self.classes {
+            let signatures = &scratch.signatures[first..first + class.size];
+            let mut digits = 0;
+            for (atom, signature) in signatures.iter().enumerate() {
+                let equal_before = signatures[..atom].iter().filter(|&other| other == signature).count();
+                has_no_ties &= equal_before == 0;
+                let rank = signatures.iter().filter(|&other| other < signature).count() + equal_before;
+                digits = digits * class.size + rank;
+            }
+            scratch.permutation.push(class.number_of(digits));
+            first += class.size;
+        }
+        has_no_ties
+    }
+
+    /// Chooses the least state among those that the ties allow. Returns the size of the state's stabiliser.
+    fn break_ties(&self, layout: &Layout, words: &[u64], scratch: &mut SymmetryScratch) -> u32 {
+        let mut stabilizer_size = 1;
+        let mut has_real_ties = false;
+        self.find_twins(layout, words, scratch);
+        for (atom, twin) in scratch.twins.iter().enumerate() {
+            // k twins contribute a factor of k!.
+            stabilizer_size *= scratch.twins[..=atom].iter().filter(|&other| other == twin).count() as u32;
+        }
+        let mut first = 0;
+        for class in &self.classes {
+            let atoms = first..first + class.size;
+            has_real_ties |= atoms.clone().any(|atom| {
+                (first..atom).any(|other| {
+                    scratch.signatures[other] == scratch.signatures[atom]
+                        && scratch.twins[other] != scratch.twins[atom]
+                })
+            });
+            first = atoms.end;
+        }
+        if has_real_ties {
+            stabilizer_size * self.choose_least(&self.sorting_permutations(scratch), scratch)
+        } else {
+            stabilizer_size
+        }
+    }
+
+    /// Returns all permutations that sort the atoms by signature, and twins by number.
+    fn sorting_permutations(&self, scratch: &SymmetryScratch) -> Vec<Permutation> {
+        let mut orders: Vec<Permutation> = vec![Vec::new()];
+        let mut first = 0;
+        for class in &self.classes {
+            let signatures = &scratch.signatures[first..first + class.size];
+            let twins = &scratch.twins[first..first + class.size];
+            let in_order = |to: &[u8], atom: usize, other: usize| {
+                let ordering = signatures[atom].cmp(&signatures[other]);
+                ordering.is_eq() && twins[atom] != twins[other] || ordering.is_gt() == (to[atom] > to[other])
+            };
+            let is_sorting = |&number: &u32| {
+                let to = &class.all[number as usize];
+                (0..class.size).all(|other| (0..other).all(|atom| in_order(to, atom, other)))
+            };
+            let sorting: Vec<u32> = (0..class.all.len() as u32).filter(is_sorting).collect();
+            let extend_prefix = |prefix: &Permutation| {
+                let prefix = prefix.clone();
+                sorting.iter().map(move |&next| prefix.iter().copied().chain([next]).collect::<Permutation>())
+            };
+            orders = orders.iter().flat_map(extend_prefix).collect();
+            first += class.size;
+        }
+        orders
+    }
+
+    /// Finds the twins: atoms that can be swapped without changing the state.
+    fn find_twins(&self, layout: &Layout, words: &[u64], scratch: &mut SymmetryScratch) {
+        scratch.twins.clear();
+        let mut first = 0;
+        for (number, class) in self.classes.iter().enumerate() {
+            for atom in 0..class.size {
+                let is_twin = |&other: &usize| {
+                    if scratch.signatures[first + other] != scratch.signatures[first + atom] {
+                        return false;
+                    }
+                    let images =
+                        &self.images[number][class.transpositions[other * class.size + atom] as usize];
+                    let is_preserved = |&cell: &u32| {
+                        let (slot, value) = self.cells[images[cell as usize] as usize];
+                        layout.fields[slot as usize].get(words) == value
+                    };
+                    scratch.cells.iter().all(is_preserved)
+                };
+                let twin = (0..atom).find(is_twin).unwrap_or(atom);
+                scratch.twins.push(first + twin);
+            }
+            first += class.size;
+        }
+    }
+
+    /// Chooses the permutation that gives the least state. Returns how many give it.
+    fn choose_least(&self, orders: &[Permutation], scratch: &mut SymmetryScratch) -> u32 {
+        let (mut least_sum, mut count) = (u64::MAX, 0);
+        for order in orders {
+            scratch.images.clear();
+            scratch.images.extend(scratch.cells.iter().map(|&cell| self.permute_cell(order, cell)));
+            // Order by hash sum, which nearly always decides, and then by the cells.
+            let sum =
+                scratch.images.iter().fold(0, |sum: u64, &cell| sum.wrapping_add(hash(u64::from(cell))));
+            let mut ordering = sum.cmp(&least_sum);
+            if count > 0 && ordering.is_eq() {
+                scratch.images.sort_unstable();
+                scratch.least.sort_unstable();
+                ordering = scratch.images.cmp(&scratch.least);
+            }
+            if count == 0 || ordering.is_lt() {
+                (least_sum, count) = (sum, 1);
+                std::mem::swap(&mut scratch.least, &mut scratch.images);
+                scratch.permutation.clone_from(order);
+            } else if ordering.is_eq() {
+                count += 1;
+            }
+        }
+        count
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::images::SwapImages;
+    use super::super::permutations::swap_adjacent;
+    use super::*;
+    use crate::model::rules::RuleSet;
+    use std::collections::BTreeSet;
+
+    /// A test model with two classes of atoms. Each atom has a slot that holds a number or an atom, and each
+    /// pair of atoms has a slot that holds a number. One more slot is global.
+    struct TestModel {
+        sizes: [usize; 2],
+        rules: RuleSet,
+        symmetry: Symmetry,
+    }
+
+    const NUMBERS: usize = 2;
+
+    impl TestModel {
+        fn new(sizes: [usize; 2]) -> TestModel {
+            let mut rules = RuleSet::default();
+            let atoms = sizes[0] + sizes[1];
+            let values = [vec![NUMBERS + atoms; atoms], vec![NUMBERS; atoms * atoms], vec![3]].concat();
+            for &size in &values {
+                let slot = rules.add_slot(false);
+                rules.grow_slot(slot, size as u32);
+            }
+            let cells: Vec<(u32, u32)> = (0..values.len() as u32)
+                .flat_map(|slot| (0..values[slot as usize] as u32).map(move |value| (slot, value)))
+                .collect();
+            let mut model =
+                TestModel { sizes, rules, symmetry: Symmetry::new(&sizes).expect("the classes are small") };
+            let swaps: Vec<SwapImages> = [0, sizes[0]]
+                .into_iter()
+                .zip(sizes)
+                .flat_map(|(first, size)| first..first + size - 1)
+                .map(|position| SwapImages {
+                    cells: cells
+                        .iter()
+                        .map(|&cell| model.permute_cell(cell, |atom| swap_adjacent(atom, position)))
+                        .collect(),
+                    ..SwapImages::default()
+                })
+                .collect();
+            model.symmetry.extend(&cells, &swaps).expect("the swaps form a group action");
+            model
+        }
+
+        fn permute_cell(&self, (slot, value): (u32, u32), to: impl Fn(usize) -> usize) -> (u32, u32) {
+            let atoms = self.sizes[0] + self.sizes[1];
+            let (slot, value) = (slot as usize, value as usize);
+            let new_slot = match slot {
+                _ if slot < atoms => to(slot),
+                _ if slot < atoms + atoms * atoms => {
+                    atoms + to((slot - atoms) / atoms) * atoms + to((slot - atoms) % atoms)
+                }
+                _ => slot,
+            };
+            let new_value =
+                if slot < atoms && value >= NUMBERS { NUMBERS + to(value - NUMBERS) } else { value };
+            (new_slot as u32, new_value as u32)
+        }
+
+        /// Computes the orbit of a state from the definition.
+        fn orbit(&self, values: &[u32]) -> BTreeSet<Vec<u32>> {
+            let mut orbit = BTreeSet::from([values.to_vec()]);
+            let mut stack = vec![values.to_vec()];
+            let swap_ranges = [0..self.sizes[0] - 1, self.sizes[0]..self.sizes[0] + self.sizes[1] - 1];
+            while let Some(state) = stack.pop() {
+                for position in swap_ranges.iter().cloned().flatten() {
+                    let mut next = vec![0; state.len()];
+                    for (slot, &value) in state.iter().enumerate() {
+                        let (slot, value) =
+                            self.permute_cell((slot as u32, value), |atom| swap_adjacent(atom, position));
+                        next[slot as usize] = value;
+                    }
+                    if orbit.insert(next.clone()) {
+                        stack.push(next);
+                    }
+                }
+            }
+            orbit
+        }
+    }
+
+    #[test]
+    fn all_states_of_an_orbit_have_the_same_canonical_member() {
+        let mut seed = 1;
+        for sizes in [[2, 2], [3, 2], [4, 2], [3, 3]] {
+            let model = TestModel::new(sizes);
+            let layout = Layout::new(&model.rules, model.rules.slots.len());
+            let mut scratch = SymmetryScratch::default();
+            for round in 0..60 {
+                let random = |size: u32, seed: &mut u64| {
+                    *seed = hash(*seed + 1);
+                    // Most values are 0, so that many states have ties.
+                    if *seed >> 32 & 7 < round % 8 { (*seed >> 40) as u32 % size } else { 0 }
+                };
+                let state: Vec<u32> =
+                    model.rules.slots.iter().map(|slot| random(slot.size, &mut seed)).collect();
+                let orbit = model.orbit(&state);
+                let mut representatives = BTreeSet::new();
+                let mut parent = vec![0; layout.words];
+                scratch.reset_parent();
+                for member in &orbit {
+                    let mut words = vec![0; layout.words];
+                    layout.encode(member, &mut words);
+                    assert_eq!(
+                        model.symmetry.canonicalize(&layout, &parent, &mut words, &mut scratch),
+                        orbit.len() as u32
+                    );
+                    assert_eq!(
+                        model.symmetry.permute_state(&scratch.permutation, member),
+                        layout.decode(&words)
+                    );
+                    representatives.insert(layout.decode(&words));
+                    if random(2, &mut seed) == 1 {
+                        layout.encode(member, &mut parent);
+                        scratch.reset_parent();
+                    }
+                }
+                assert_eq!(representatives.len(), 1, "{sizes:?} {state:?}");
+                assert!(representatives.is_subset(&orbit));
+            }
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! Data structures, algorithms and resource limits that depend on neither models nor histories.
+
+pub mod budget;
+pub mod components;
+pub mod digraph;
+pub mod hashing;
+pub mod large_pages;
+pub mod memory;
+pub mod minimization;
+pub mod records;
