@@ -30,17 +30,22 @@ def test_prints_the_statistics(table: Path) -> None:
     assert result.exit_code == 0
     assert [line.rstrip() for line in result.output.splitlines()] == [
         "run.csv: 5 operations by 3 processes in 100 ms (csv)",
+        "",
         "         ok  fail  info     mean    p50    p90    p99    max",
         "  write   1     1     1    10 ms  10 ms  10 ms  10 ms  10 ms",
         "  read    2     0     0    30 ms  20 ms  40 ms  40 ms  40 ms",
         "  all     3     1     1  23.3 ms  20 ms  40 ms  40 ms  40 ms",
-        "throughput   30 ok per second",
-        "concurrency  1.3 pending on average, 2 at most, 1 operation never returned",
-        "Little's law lambda 50/s * W 20 ms = 1, measured 1.3: the difference of 0.3 is due to "
+        "",
+        "  throughput   30 ok per second",
+        "  concurrency  1.3 pending on average, 2 at most, 1 operation never returned",
+        "  Little's law lambda 50/s * W 20 ms = 1, measured 1.3: the difference of 0.3 is due to "
         "operations that never returned",
-        "load         2 keys, Gini 0.30; the top 2 have 100% of 5 accesses",
-        "  x          4  ##############################",
-        "  y          1  ########",
+        "  load         2 keys, Gini 0.30; the top 2 have 100% of 5 accesses",
+        "",
+        "  key  accesses",
+        "  x           4  ##############################",
+        "  y           1  ########",
+        "",
         "  read as   process=process, function=function, key=key, argument=argument, result=result, "
         "outcome=outcome, invoked=start_ms, returned=end_ms (override with --columns)",
     ]
@@ -61,7 +66,7 @@ def test_history_without_times_is_noted(tmp_path: Path) -> None:
     file.write_text("w(1,2,0,0)\nr(1,2,1,1)\n", "utf-8")
     lines = dscheck("stats", file, "--format", "plume").output.splitlines()
     assert lines[0] == "history.txt: 2 transactions by 2 processes (plume)"
-    assert "time: this format records only the session order" in lines
+    assert "  time             this format records only the session order" in lines
 
 
 def test_unknown_and_wrong_formats_are_rejected(table: Path) -> None:

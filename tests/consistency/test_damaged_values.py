@@ -16,10 +16,10 @@ from command import dscheck
 from consistency.damaged_histories import DRAINED, FORMATS, HISTORIES, call, choose_checks, damage, txn
 from dscheck import DscheckError, History, Verdict, read, verify
 from dscheck.cli.output.formats import render_json
+from dscheck.common.report.text import render_lines
 from dscheck.consistency.reports.junit import render_junit
 from dscheck.histories.statistics.measuring import measure
-from dscheck.histories.statistics.page import render_page
-from dscheck.histories.statistics.terminal import format_statistics
+from dscheck.histories.statistics.report import build_report, render_page
 from dscheck.histories.writing import write
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from sampling import scale_count
@@ -34,7 +34,7 @@ def check_and_render(source: History | Path, **options: Any) -> None:
 
 def measure_and_render(history: History) -> None:
     statistics = measure(history)
-    list(format_statistics(statistics))
+    list(render_lines(build_report(statistics)))
     render_json(statistics)
     render_page(statistics)
 

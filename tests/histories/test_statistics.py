@@ -12,11 +12,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from browser import match_colour, needs_browser, screenshot
+from dscheck.common.report.text import render_lines
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, OK, Event, History
 from dscheck.histories.statistics.measuring import measure
-from dscheck.histories.statistics.page import render_page
-from dscheck.histories.statistics.terminal import format_statistics
+from dscheck.histories.statistics.report import build_report, render_page
 from sampling import scale_count
 
 Row = tuple[int, int, int]
@@ -81,7 +81,7 @@ def test_statistics_match_brute_force(rows: list[Row]) -> None:
         assert statistics.latency.most == pytest.approx(times[-1] / 1e9)
         longest = [value for value in statistics.over_time.most if value is not None]
         assert max(longest) == statistics.latency.most
-    assert "".join(line.text for line in format_statistics(statistics))
+    assert "".join(line.text for line in render_lines(build_report(statistics)))
     ElementTree.fromstring(
         "<x>" + "".join(re.findall(r"<svg.*?</svg>", render_page(statistics), re.DOTALL)) + "</x>"
     )

@@ -14,9 +14,9 @@ from dscheck.cli.commands.matrix import compute_model_rows
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.recording.matrix import execution, table
 from dscheck.recording.matrix.cells import Row
+from dscheck.recording.matrix.report import format_system
 from dscheck.recording.matrix.schedules import SCHEDULES, Execution
 from dscheck.recording.matrix.table import compute_rows
-from dscheck.recording.matrix.terminal import format_row
 from dscheck.recording.systems import resolve_database
 from dscheck.recording.systems.databases.sql import SqlSession
 from recording.available import system_param
@@ -92,7 +92,9 @@ def test_model_permits_the_same_anomalies_as_databases() -> None:
             level,
         )
     documentation = (ROOT / "docs" / "how-to" / "record.md").read_text("utf-8")
-    assert "\n".join(format_row(row).text for row in rows.values()) in documentation
+    assert (
+        "\n".join(line.text for line in format_system("isolation, a model", rows.values())) in documentation
+    )
 
 
 @pytest.mark.slow
@@ -119,6 +121,7 @@ def test_matrix_command_writes_all_outputs(tmp_path: Path) -> None:
     )
     assert (completed.exit_code, "deferred   " in completed.output) == (0, True)
     [row] = json.loads(data.read_text("utf-8"))
+    assert row["schema"] == "dscheck.matrix/1"
     assert (row["level"], row["anomalies"]["P4"]["wrong"]) == ("deferred", 0)
     assert row["account"]["exercised"][0] == {"unit": "schedule", "count": 15, "parts": {}}
     assert "15 schedules" in completed.output

@@ -82,7 +82,8 @@ def redact_command_line(url: str) -> None:
     with suppress(OSError, IndexError), open("/proc/self/mem", "r+b", buffering=0) as memory:
         address = int(Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()[45])  # arg_start
         for argument in Path("/proc/self/cmdline").read_bytes().split(b"\0"):
-            for start, end in spans if argument == os.fsencode(url) else ():
-                memory.seek(address + len(os.fsencode(url[:start])))
-                memory.write(b"*" * len(os.fsencode(url[start:end])))
+            if argument == os.fsencode(url):
+                for start, end in spans:
+                    memory.seek(address + len(os.fsencode(url[:start])))
+                    memory.write(b"*" * len(os.fsencode(url[start:end])))
             address += len(argument) + 1

@@ -109,6 +109,8 @@ MUTATION: Final = Format("mutation", "a mutation report")
 VALIDATION: Final = Format("validation", "a saved trace validation")
 CONFORMANCE: Final = Format("conformance", "a saved conformance test")
 SWEEP: Final = Format("sweep", "a sweep table")
+STATISTICS: Final = Format("statistics", "the statistics of a history")
+MATRIX: Final = Format("matrix", "a row of an anomaly matrix")
 
 
 def _check_depth(data: object, allowed: int = _MAX_DEPTH) -> None:

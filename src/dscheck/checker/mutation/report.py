@@ -102,7 +102,8 @@ class MutationReport(Outcome):
     def catches(self) -> dict[str, int]:
         """For each checked property, the number of mutants in which it is the first to fail."""
         names = [checked.name for checked in self.original.properties if checked.kind != "counted"]
-        names += ["deadlock"] if self.original.request.deadlock else []
+        if self.original.request.deadlock:
+            names.append("deadlock")
         return {name: sum(mutant.caught_by == name for mutant in self.mutants) for name in names}
 
     @property
@@ -136,12 +137,12 @@ class MutationReport(Outcome):
         if not self.mutants and not self.unchecked:
             return f"{self.original.model} is undecided: there is no mutant to check"
         counts = self.counts
-        parts = [
-            f"{counts[status]:,} {words[counts[status] != 1]}"
-            for status, words in _WORDS.items()
-            if counts[status]
-        ]
-        parts += [f"{self.unchecked:,} not checked"] if self.unchecked else []
+        parts = []
+        for status, (for_one, for_many) in _WORDS.items():
+            if count := counts[status]:
+                parts.append(f"{count:,} {for_one if count == 1 else for_many}")
+        if self.unchecked:
+            parts.append(f"{self.unchecked:,} not checked")
         return f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
 
     def report(self, *, verbose: bool = False) -> Report:

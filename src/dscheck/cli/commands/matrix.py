@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
-from itertools import chain, product
+from itertools import chain, groupby, product, tee
 from pathlib import Path
 from typing import Any, Final
 
@@ -16,13 +16,12 @@ from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.common.account import Account, Doubt, Exercise
-from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.models.transactions.isolation import LEVELS, Isolation
-from dscheck.recording.matrix.cells import Cell, Row, collect_columns, sum_accounts
+from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
+from dscheck.recording.matrix.report import format_footer, format_system
 from dscheck.recording.matrix.schedules import SCHEDULES, Schedule
 from dscheck.recording.matrix.table import Table, compute_rows
-from dscheck.recording.matrix.terminal import format_heading, format_legend, format_row
 from dscheck.recording.systems import resolve_database
 
 _MUTANTS: Final = {mutant.__name__: mutant for mutant in Isolation.mutants}
@@ -70,7 +69,6 @@ def matrix(
     databases = [(kind.identify(url), url) for kind, url in map(resolve_database, systems)]
     for (database, _), level in product(databases, levels):
         database(Path(), level)  # rejects an unsupported level before any test runs
-    table = Table()
     with ExitStack() as servers:  # so that they are cleaned up even if printing fails
         generators = (
             compute_rows(
@@ -79,18 +77,13 @@ def matrix(
             for kind, url in databases
         )
         system_rows = (servers.enter_context(closing(rows)) for rows in generators)
-        for row in chain(compute_model_rows(levels) if models else (), *system_rows):
-            if not any(earlier.system == row.system for earlier in table.rows):
-                show([Line("plain", ""), Line("heading", row.system), format_heading(row)], err=use_stderr)
-            table.rows.append(row)
-            show([format_row(row)], err=use_stderr)
-    account = sum_accounts(table.rows)
-    show(
-        [Line("plain", ""), *format_legend(collect_columns(table.rows)), Line("plain", ""), *account.lines()],
-        err=use_stderr,
-    )
+        rows_to_print, rows_to_keep = tee(chain(compute_model_rows(levels) if models else (), *system_rows))
+        for system, rows in groupby(rows_to_print, lambda row: row.system):
+            show(format_system(system, rows), err=use_stderr)
+        table = Table(list(rows_to_keep))
+    show(format_footer(table.rows), err=use_stderr)
     _outputs.write(table, output_files)
-    click.get_current_context().exit(account.verdict(complete=True).exit_code)
+    click.get_current_context().exit(sum_accounts(table.rows).verdict(complete=True).exit_code)
 
 
 def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:

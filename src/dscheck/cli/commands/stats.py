@@ -12,11 +12,13 @@ from dscheck.cli.options.histories import format_account, read_history, reading_
 from dscheck.cli.options.sections import SectionedCommand
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.common.report.text import render_lines
+from dscheck.common.text import Line
 from dscheck.histories.statistics.measuring import measure
-from dscheck.histories.statistics.terminal import format_statistics
+from dscheck.histories.statistics.report import build_report
 
 _outputs: Final = Outputs(
-    Output("html", "Write an HTML page with charts.", "dscheck.histories.statistics.page:render_page"),
+    Output("html", "Write an HTML page with charts.", "dscheck.histories.statistics.report:render_page"),
     Output("json", "Write all statistics as JSON.", JSON),
 )
 
@@ -36,5 +38,8 @@ def stats(source: tuple[Path, ...], **options: Any) -> None:
     with default_memory_limit():
         history = read_history(source, **options)
         statistics = measure(history)
-    show([*format_statistics(statistics), *format_account(history)], err=_outputs.uses_stdout(output_files))
+    lines = list(render_lines(build_report(statistics)))
+    if account := format_account(history):
+        lines += [Line("plain", ""), *account]
+    show(lines, err=_outputs.uses_stdout(output_files))
     _outputs.write(statistics, output_files)

@@ -49,7 +49,7 @@ def prepare_streams() -> None:
 def show(lines: Iterable[Line], *, err: bool = False) -> None:
     """Print lines on standard output or standard error.
 
-    On a terminal, lines are coloured by role and wrapped between words.
+    On a terminal, lines are coloured by role. They are wrapped as `_get_width` says.
     """
     width = _get_width(sys.stderr if err else sys.stdout)
     for line in lines:

@@ -12,9 +12,11 @@ from typing import Final
 
 from dscheck.common.stored import (
     CONFORMANCE,
+    MATRIX,
     MUTATION,
     PROOF,
     RESULT,
+    STATISTICS,
     SWEEP,
     VALIDATION,
     VERIFICATION,
@@ -48,6 +50,10 @@ _TRACES: Final = {
 }
 _JUNIT: Final = rb'<\?xml [^<]*<testsuite name="dscheck '
 
+# As releases up to 0.2.0 wrote them.
+_MATRIX_WITHOUT_SCHEMA: Final = rb'\[\s*\{\s*"system": ?"[^"]*",\s*"level": ?"[^"]*",\s*"anomalies":|\[\]\n\Z'
+_STATS_WITHOUT_SCHEMA: Final = rb'\{\s*"name": ?"([^"\\]|\\.)*+",\s*"format": ?"[^"]*",\s*"operations": ?\d+,'
+
 _REPORTS: Final = {
     "explore": {
         **_TRACES,
@@ -62,7 +68,7 @@ _REPORTS: Final = {
         "graphml": rb'<graphml [^<]*(<key [^<]*)*?<key id="d\d+" for="node" attr.name="broken" ',
     },
     "matrix": {
-        "json": rb'\[\s*\{\s*"system": ?"[^"]*",\s*"level": ?"[^"]*",\s*"anomalies":|\[\]\n\Z',
+        "json": rb"\[\s*" + _json(MATRIX) + b"|" + _MATRIX_WITHOUT_SCHEMA,
         "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
     },
     "mutate": {"json": _json(MUTATION), "html": _page(b".survived {")},
@@ -70,7 +76,7 @@ _REPORTS: Final = {
     "record": {"junit": _JUNIT},
     "replay": _TRACES,
     "stats": {
-        "json": rb'\{\s*"name": ?"([^"\\]|\\.)*+",\s*"format": ?"[^"]*",\s*"operations": ?\d+,',
+        "json": _json(STATISTICS) + b"|" + _STATS_WITHOUT_SCHEMA,
         "html": _page(b":root { --grid:"),
     },
     "sweep": {"json": _json(SWEEP)},

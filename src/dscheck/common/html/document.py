@@ -23,8 +23,9 @@ def document(title: str, parts: Iterable[str], package: str, data: Any = None) -
         data: embedded as JSON in the element with the id `data`, for the script.
     """
     style = "\n".join([colours(), asset(_PACKAGE, "base.css"), asset(package, "page.css")])
-    has_script = files(package).joinpath("page.js").is_file()
-    script = "\n".join([asset(_PACKAGE, "base.js"), *([asset(package, "page.js")] if has_script else [])])
+    script = asset(_PACKAGE, "base.js")
+    if files(package).joinpath("page.js").is_file():
+        script += "\n" + asset(package, "page.js")
     embedded = (
         "" if data is None else f'<script id="data" type="application/json">{_script_json(data)}</script>\n'
     )

@@ -6,6 +6,6 @@
 #   over_time   concurrency, throughput and latency per time slice
 #   load        operations per key
 #   measuring   computes all statistics of a history
-#   terminal    formats them as text
 #   charts      SVG charts
-#   page        a self-contained HTML page
+#   page        the content of the HTML page
+#   report      the report, as text or as that page

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from dscheck.common.stored import STATISTICS
+
 
 @dataclass(frozen=True, slots=True)
 class Latency:
@@ -144,4 +146,23 @@ class Statistics:
     bands: tuple[Period, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
-        return asdict(self)
+        return {**STATISTICS.header(), **asdict(self)}
+
+
+def describe_littles_law(law: LittlesLaw) -> str:
+    """Compare both sides of Little's law, and explain any difference."""
+    product = f"lambda {law.arrivals:,.4g}/s * W {format_seconds(law.time)} = {law.expected:.4g}"
+    sides = f"{product}, measured {law.measured:.4g}"
+    difference = law.measured - law.expected
+    if abs(difference) <= 1e-6 * max(law.measured, 1e-9):
+        return f"{sides}: they agree"
+    return f"{sides}: the difference of {difference:.4g} is due to operations that never returned"
+
+
+def format_seconds(seconds: float) -> str:
+    """Format a duration in the largest unit, up to seconds, in which it is at least 1."""
+    for unit, size in (("s", 1.0), ("ms", 1e-3), ("us", 1e-6)):
+        if seconds >= size:
+            value = seconds / size
+            return f"{value:,.0f} {unit}" if value >= 100 else f"{value:.3g} {unit}"
+    return f"{seconds * 1e9:.3g} ns"

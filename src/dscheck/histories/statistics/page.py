@@ -1,4 +1,4 @@
-"""Render statistics as a self-contained HTML page whose size does not grow with the history."""
+"""The tiles, charts and tables on the page of `dscheck stats`. Their size does not grow with the history."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from html import escape
 
 from dscheck.common.formatting import plural
-from dscheck.common.html.document import document
 from dscheck.common.text import escape_unprintable
 from dscheck.histories.statistics.charts import (
     Chart,
@@ -15,25 +14,27 @@ from dscheck.histories.statistics.charts import (
     render_bars,
     render_range,
 )
-from dscheck.histories.statistics.measures import FunctionMeasures, Load, OverTime, Period, Statistics
-from dscheck.histories.statistics.terminal import describe_littles_law, format_seconds, format_summary
+from dscheck.histories.statistics.measures import (
+    FunctionMeasures,
+    Load,
+    OverTime,
+    Period,
+    Statistics,
+    describe_littles_law,
+    format_seconds,
+)
 
 
-def render_page(statistics: Statistics) -> str:
-    """Return the HTML document."""
-    series = statistics.over_time
-    parts = [
-        f"<header><h1>{escape(statistics.name)}</h1><p>{escape(format_summary(statistics))}</p></header>",
-        *_render_tiles(statistics),
-        *(
-            _render_charts(statistics, series)
-            if series and statistics.span
-            else _render_no_times_warning(statistics)
-        ),
-        *_render_function_table(statistics),
-        *(_render_load(statistics.load) if statistics.load else ()),
-    ]
-    return document(statistics.name, parts, __package__, data=_format_tooltips(series) if series else [])
+def render_dashboard(statistics: Statistics) -> str:
+    parts = list(_render_tiles(statistics))
+    if statistics.over_time and statistics.span:
+        parts += _render_charts(statistics, statistics.over_time)
+    else:
+        parts += _render_no_times_warning(statistics)
+    parts += _render_function_table(statistics)
+    if statistics.load:
+        parts += _render_load(statistics.load)
+    return "\n".join(parts)
 
 
 def _render_tiles(statistics: Statistics) -> Iterator[str]:
@@ -120,13 +121,9 @@ def _render_function_table(statistics: Statistics) -> Iterator[str]:
         if timed
         else (0.0, 0.0)
     )
-    head = [
-        "function",
-        "ok",
-        "fail",
-        "info",
-        *(["mean", "p50", "p90", "p99", "longest", "shortest to p99"] if timed else []),
-    ]
+    head = ["function", "ok", "fail", "info"]
+    if timed:
+        head += ["mean", "p50", "p90", "p99", "longest", "shortest to p99"]
     cells = "".join(f"<th>{name}" for name in head)
     yield f'<section><h2>Functions</h2><div class="wide"><table><thead><tr>{cells}</tr></thead><tbody>'
     yield from (_render_function_row(function, ends) for function in statistics.functions)
@@ -182,7 +179,7 @@ def _format_share(count: int, load: Load) -> str:
     return f"{count / load.operations:.1%}"
 
 
-def _format_tooltips(series: OverTime) -> list[str]:
+def format_tooltips(series: OverTime) -> list[str]:
     """Return the tooltip of each time slice."""
     tooltips = []
     for index in range(len(series.ok)):
@@ -217,4 +214,6 @@ def format_compact(value: float) -> str:
 
 
 def format_axis_time(seconds: float) -> str:
-    return "0" if seconds == 0 else format_seconds(seconds) if seconds < 120 else f"{seconds / 60:,.4g} min"
+    if seconds == 0:
+        return "0"
+    return format_seconds(seconds) if seconds < 120 else f"{seconds / 60:,.4g} min"

@@ -11,8 +11,9 @@ from threading import Event
 from typing import Any
 
 from dscheck.common.account import Account, Doubt, Exercise, check_strictness
+from dscheck.common.stored import MATRIX
 from dscheck.common.verdict import Verdict
-from dscheck.recording.matrix import page
+from dscheck.recording.matrix import report
 from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
 from dscheck.recording.matrix.execution import execute_schedule, require_connections
 from dscheck.recording.matrix.schedules import SCHEDULES, Execution, Schedule
@@ -28,6 +29,7 @@ class Table:
     def to_json(self) -> list[dict[str, Any]]:
         return [
             {
+                **MATRIX.header(),
                 "system": row.system,
                 "level": row.level,
                 "anomalies": {
@@ -45,7 +47,7 @@ class Table:
 
     def to_html(self) -> str:
         """Return a complete HTML page."""
-        return page.render_page(self.rows)
+        return report.render_page(self.rows)
 
 
 def compute_rows(

@@ -276,7 +276,8 @@ def _format_summary(proof: Proof) -> Iterator[tuple[str, str]]:
         yield "searched", f"{plural(proof.base_case.states, 'state')}; the inductive step was not run"
     prefix = "" if proof.verdict is Verdict.HOLDS else f"{covered.checked:,} of "
     rules = f"{prefix}{plural(covered.rules, 'rule')}"
-    rules += f" by {proof.request.k}-induction" if proof.request.k > 1 else ""
+    if proof.request.k > 1:
+        rules += f" by {proof.request.k}-induction"
     places = f"{plural(covered.slots, 'slot')} with {plural(covered.values, 'value')}"
     if covered.footprints:
         yield "covered", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
