@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import traceback
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
+from types import CodeType
 from typing import Final
 
 PACKAGE: Final = Path(__file__).resolve().parents[1]
@@ -52,3 +54,11 @@ def last_user_frame(error: BaseException) -> traceback.FrameSummary | None:
 def last_frame_in(error: BaseException, file: Path) -> traceback.FrameSummary | None:
     """Return the innermost frame in one file."""
     return next((frame for frame in frames_of(error) if frame.filename == str(file.resolve())), None)
+
+
+def nested_codes(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object, and those of the functions and comprehensions in it."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from nested_codes(constant)

@@ -17,7 +17,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import DscheckError
-from dscheck.common.limits import Budget, enforce_limits
+from dscheck.common.limits import enforce_limits
 from dscheck.common.mappings import MappingOptions, get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.spelling import suggest
@@ -135,12 +135,14 @@ def follow(
     ):
         is_saved = any(Log(name, source, read_options).is_saved_trace() for name, source in sources)
         declared = MappingOptions() if is_saved else get_options(function) or MappingOptions()
+        if hidden is None and declared.hidden:
+            hidden = declared.hidden
         request = Request(
             sources=sources,
             read_options=read_options._replace(records=declared.records),
             mapping=function,
             properties=_select_properties(model, properties),
-            hidden=_expand_hidden(model, declared.hidden or None if hidden is None else hidden),
+            hidden=_expand_hidden(model, hidden),
             max_hidden=max_hidden,
             complete_sends=declared.complete_sends if complete_sends is None else complete_sends,
             max_steps=max_steps,
@@ -152,7 +154,10 @@ def follow(
             strict=strict,
             progress=progress,
         )
-        return _follow_request(model, request, budget, _group_logs(logs, sources) if separate else None)
+        groups = _group_logs(logs, sources) if separate else None
+        if groups or each:
+            return follow_runs(model, request, budget, groups)
+        return follow_logs(model, request, budget)
 
 
 def _select_mapping(
@@ -168,22 +173,20 @@ def _select_mapping(
     return function, options._replace(reads_field=partial(reads_field, bind_mapping(function, model)))
 
 
-def _follow_request(
-    model: Model, request: Request, budget: Budget, groups: Mapping[str, Sequence[str]] | None
-) -> Validation:
-    if groups or request.each:
-        return follow_runs(model, request, budget, groups)
-    return follow_logs(model, request, budget)
-
-
 def _check_arguments(
-    mapping: object, max_hidden: int, max_steps: int, until: int | None, *fields: object, separate: bool
+    mapping: object,
+    max_hidden: int,
+    max_steps: int,
+    until: int | None,
+    order_by: object,
+    each: object,
+    *,
+    separate: bool,
 ) -> None:
     if max_hidden < 0 or max_steps < 1 or (until is not None and until < 0):
         raise DscheckError("max_hidden and until must not be negative, and max_steps must be positive")
     if not (mapping in (None, "none") or callable(mapping)):
         raise DscheckError(f"mapping={mapping!r} is not a function; pass the function itself")
-    order_by, each = fields
     for option, field in (("order_by", order_by), ("each", each)):
         if field is not None and not (isinstance(field, str) and field):
             raise DscheckError(f"{format_option(option)} needs the name of a field, not {quote(field)}")
@@ -228,8 +231,8 @@ def _open_sources(logs: Sequence[LogSource]) -> Iterator[list[tuple[str, Path | 
             else:
                 raise DscheckError(f"{log!r:.80} is not a log; pass a file name or a list of records")
         names = [name for name, _ in sources]
-        for repeated in (one for one in names if names.count(one) > 1):
-            raise DscheckError(f"{repeated} is listed twice; list it once")
+        if repeated := [one for one in names if names.count(one) > 1]:
+            raise DscheckError(f"{repeated[0]} is listed twice; list it once")
         yield sources
 
 

@@ -14,8 +14,8 @@ from types import CodeType
 from typing import Any, Final
 
 from dscheck.checker.mutation.operators import SWITCH, Edit, call_switch
-from dscheck.checker.rules.audits.reachable import nested_codes
 from dscheck.common.errors import DscheckError
+from dscheck.common.user_frames import nested_codes
 
 MARKER: Final = "# survives:"
 _ACCEPTANCE: Final = re.compile(r"# ?survives:(.*)")

@@ -16,8 +16,7 @@ from typing import Any, Final
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.rules.audits.reachable import nested_codes
-from dscheck.common.user_frames import is_dscheck, is_user_code
+from dscheck.common.user_frames import is_dscheck, is_user_code, nested_codes
 from dscheck.specifications.specification import Specification
 
 _OPERATORS: Final = tuple(

@@ -1,7 +1,8 @@
 """Sets, lists, deques and tables that keep their content in a built-in container, and log their changes.
 
-They are tracked containers in every other respect, so a method cannot distinguish them from those. Their
-reading methods are slots that hold the bound methods of the content. Python calls these without a frame.
+They are subclasses of the tracked containers, so a model's method notices no difference. For speed, each
+reading method, such as `__len__`, is an entry of `__slots__` that holds the bound method of the content. A
+read then runs no Python code.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ class Unsupported(ControlFlow):
     """The method does something that only a tracked run can perform, or report as an error."""
 
 
-def _split(held: Any) -> Held:
+def _with_content(held: Any) -> Held:
     return held, held if held.builtin is None else held.builtin.container
 
 
@@ -72,7 +73,10 @@ class PlainSet(TrackedSet):
         else:
             self._present.remove(place)
             self.content.remove(place.key)
-        (self._differences.remove if place in self._differences else self._differences.add)(place)
+        if place in self._differences:
+            self._differences.remove(place)
+        else:
+            self._differences.add(place)
         self.__iter__ = self._sort if self._differences else self._sorted.__iter__  # type: ignore[method-assign]
 
     def _sort(self) -> Iterator[Any]:
@@ -94,7 +98,8 @@ class PlainSet(TrackedSet):
 
     def _put(self, element: Any, member: bool) -> None:
         place = self._place_of(element)
-        self._sorted.append(None)  # makes the deque's iterators raise
+        # A loop over a set that changes must raise. Changing the deque makes its iterators do that.
+        self._sorted.append(None)
         self._sorted.pop()
         self._written[place] = member
         self.load(place, member)
@@ -104,7 +109,7 @@ class PlainSet(TrackedSet):
             value = set(value)
         if type(value) is set:  # `log_content` validates the new members
             return TrackedSet(self._collection, BorrowedSet(value)), value
-        return _split(self.replaced_by(value))
+        return _with_content(self.replaced_by(value))
 
     def log_content(self, members: Set[Any]) -> None:
         """Log the writes that would make these the members."""
@@ -171,7 +176,7 @@ class PlainSequence(TrackedSequence):
     def hold(self, value: Any) -> Held:
         if type(value) is self.builtin_class:
             return value, value
-        _, content = _split(self.replaced_by(value))
+        _, content = _with_content(self.replaced_by(value))
         return content, content
 
     def log_content(self, items: Iterable[Any]) -> None:
@@ -245,7 +250,7 @@ class PlainTable(TrackedTable):
             raise Unsupported
         if type(value) is dict:  # `log_content` validates the keys
             return TrackedTable(self._owner, self._variable, self._entries, BorrowedContainer(value)), value
-        return _split(self.replaced_by(value))
+        return _with_content(self.replaced_by(value))
 
     def log_content(self, entries: dict[Any, Any]) -> None:
         """Log the writes that would make these the entries."""

@@ -30,15 +30,16 @@ def _compare_sets(first: frozenset[Any], second: frozenset[Any]) -> bool:
     classes = {*map(type, first), *map(type, second)}
     if len(classes) == 1 and _COMPARISONS[classes.pop()] in (eq, is_):
         return True
-    return all(map(is_identical, first, map(dict(zip(second, second, strict=True)).get, first)))
+    equal_member = dict(zip(second, second, strict=True))  # 1 equals True, but they are not identical
+    return all(map(is_identical, first, map(equal_member.get, first)))
 
 
 def _compare_attributes(first: Any, second: Any) -> bool:
     cls: Any = type(first)
     mine, theirs = first.__dict__, second.__dict__
-    if [*mine] != [*theirs] or not inspect_type(cls).caches.isdisjoint(mine):
+    if list(mine) != list(theirs) or not inspect_type(cls).caches.isdisjoint(mine):
         return _compare_keys(first, second)
-    return _compare_tuples((*mine.values(),), (*theirs.values(),))
+    return _compare_tuples(tuple(mine.values()), tuple(theirs.values()))
 
 
 def _compare_keys(first: object, second: object) -> bool:

@@ -82,7 +82,10 @@ class PlainRun(Run):
 
     def put(self, collection: Collection, element: Hashable, member: bool) -> None:
         members = self.state.sets[collection]
-        (members.add if member else members.discard)(element)
+        if member:
+            members.add(element)
+        else:
+            members.discard(element)
 
     def size(self, collection: Collection) -> int:
         return len(self.state.sets[collection])

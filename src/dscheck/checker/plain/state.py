@@ -118,7 +118,7 @@ class PlainState:
         Raises:
             Unsupported: Two variables refer to one container.
         """
-        for complete in (*self.deferred.values(),):
+        for complete in tuple(self.deferred.values()):
             complete()
         if self._assigned:
             self._log_assignments()
@@ -166,11 +166,11 @@ class PlainState:
             return self._add_container(members, home)
         if isinstance(variable, SequenceVariable):
             is_deque = isinstance(variable.make_tracked(owner, key), TrackedDeque)
-            self._sequences[place] = items = (PlainDeque if is_deque else PlainList)(
-                place, written, self.deferred
-            )
+            cls = PlainDeque if is_deque else PlainList
+            self._sequences[place] = items = cls(place, written, self.deferred)
             return self._add_container(items, home)
-        self.homes[place] = values, name = home
+        self.homes[place] = home
+        values, name = home
         values[name] = None
 
         def write(value: Any) -> None:
@@ -198,12 +198,12 @@ class PlainState:
 
     def _log_assignments(self) -> None:
         assigned = self._assigned
-        if len(assigned) > 1 and len({id(entry[1]) for entry in assigned.values()}) < len(assigned):
-            raise Unsupported
+        if len(assigned) > 1 and len({id(content) for _, content, _, _ in assigned.values()}) < len(assigned):
+            raise Unsupported  # two variables were assigned the same object
         for container, content, _, _ in assigned.values():
             if type(content) not in _BUILTINS:  # the container of a variable
                 if id(content) not in assigned and content.layout is container.layout:
-                    raise Unsupported
+                    raise Unsupported  # that variable still has it, so two would share it
                 container.log_content(content.content)
             else:
                 container.log_content(content)
@@ -216,7 +216,8 @@ class PlainState:
             content, before = self._borrowed.pop()
             if content != before:
                 content.clear()
-                (content.update if type(content) in (set, dict) else content.extend)(before)
+                refill = content.update if type(content) in (set, dict) else content.extend
+                refill(before)
 
 
 def _do_nothing() -> None:

@@ -51,8 +51,8 @@ def state_at(path: Sequence[EngineStep], index: int) -> list[int]:
 
 def is_same_state(first: State, second: State) -> bool:
     """Return whether two states are equal. Slots that were allocated later are 0 in the shorter one."""
-    length = max(len(first), len(second))
-    return pad_state(first, length) == pad_state(second, length)
+    length = min(len(first), len(second))
+    return list(first[:length]) == list(second[:length]) and not any((*first[length:], *second[length:]))
 
 
 def number_at(state: State, slot: int) -> int:
@@ -133,9 +133,8 @@ class View:
     def extend(self) -> None:
         """Apply the function to the slot's new values."""
         values = self.slot.values
-        new = [
-            self.outputs.number(self._function(v)) for v in values[len(self.results) : self.slot.view_limit]
-        ]
+        to_view = values[len(self.results) : self.slot.view_limit]
+        new = [self.outputs.number(self._function(value)) for value in to_view]
         if missing := len(values) - len(self.results) - len(new):
             new += [self.outputs.number(NOT_VIEWED)] * missing
         self.results += new
@@ -176,7 +175,8 @@ class Slot:
     def number_directly(self, value: Hashable) -> int:
         """Intern a value that a direct run has written; call `grow` afterwards.
 
-        Direct runs can make a new value for each state. Applying every view to each would be slow.
+        Direct runs can make a new value for each state. Applying every view to each would be slow, so
+        beyond a limit, the views give NOT_VIEWED for new values.
         """
         if self.view_limit is None and len(self.values) * len(self._views) > _MAX_VIEW_RESULTS:
             self.view_limit = len(self.values)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck._engine import Rules
 from dscheck.checker.notation.run import Collection, Place
@@ -20,13 +20,20 @@ class _KeyOrders(dict[Place, tuple[Any, ...]]):
         return result
 
 
+class _Declaration(NamedTuple):
+    zero: Hashable
+    """The value with number 0."""
+    collections: list[Collection]
+    """The place is a member of these while it has another value."""
+
+
 class Slots:
     """Every place of one model that has, or may get, a slot."""
 
     def __init__(self, rules: Rules, *, batches_values: bool = True) -> None:
         self._batches_values = batches_values
         self._rules = rules
-        self._declared: dict[Place, tuple[Hashable, list[Collection]]] = {}
+        self._declared: dict[Place, _Declaration] = {}
         self._adopted: dict[Place, Values] = {}
         self._slots: dict[Place, Slot] = {}
         self._groups: dict[Collection, Group] = {}
@@ -41,22 +48,22 @@ class Slots:
     def declare(self, place: Place, zero: Hashable, within: Collection | None = None) -> None:
         """Declare the value number 0 of `place`, and the collection that it is in when it is not 0."""
         if place not in self._declared:
-            self._declared[place] = zero, [] if within is None else [within]
+            self._declared[place] = _Declaration(zero, [] if within is None else [within])
 
     def join(self, place: Place, within: Collection) -> None:
         """Make a declared place a member of one more collection."""
-        self._declared[place][1].append(within)
+        self._declared[place].collections.append(within)
         if place in self._slots:
             self._join_groups(self._slots[place], within)
 
     def adopt(self, place: Place, values: Values) -> None:
         """Declare a place whose values already have their own numbering."""
-        self._declared[place] = values.values[0], []
+        self._declared[place] = _Declaration(values.values[0], [])
         self._adopted[place] = values
 
     def within(self, place: Place) -> list[Collection]:
         """Return the collections that `place` belongs to."""
-        return self._declared[place][1]
+        return self._declared[place].collections
 
     def has(self, place: Place) -> bool:
         """Return whether `place` has a slot; if not, it holds its value number 0 in every state."""
@@ -79,7 +86,8 @@ class Slots:
     def _join_groups(self, slot: Slot, collection: Collection) -> None:
         self.group(collection).join(slot)
         for selection in self._selections.get(collection, {}).values():
-            if self.selected[selection][1].keeps(slot.place.key):
+            _, element_filter = self.selected[selection]
+            if element_filter.keeps(slot.place.key):
                 self._groups[selection].join(slot)
 
     def select(self, collection: Collection, element_filter: Filter) -> Collection:
@@ -150,10 +158,12 @@ class Slots:
 
     def updated_slot(self, operator: int) -> int:
         """Return the slot that a blind update changes."""
-        return self._updates[operator][0].number
+        slot, _ = self._updates[operator]
+        return slot.number
 
     def updated_place(self, operator: int) -> Place:
-        return self._updates[operator][0].place
+        slot, _ = self._updates[operator]
+        return slot.place
 
     def apply(self, state: State, writes: list[tuple[int, int]], operators: list[int]) -> list[int]:
         """Return the state after the writes and blind updates."""
@@ -172,7 +182,7 @@ class Slots:
 
     def decode(self, place: Place, number: int) -> Any:
         """Return the value with this number at `place`."""
-        return self._slots[place].values[number] if place in self._slots else self._declared[place][0]
+        return self._slots[place].values[number] if place in self._slots else self._declared[place].zero
 
     def encode(self, values: dict[Place, Any]) -> list[int]:
         """Return the state that holds `values`, and number 0 elsewhere."""

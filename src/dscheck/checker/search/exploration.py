@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.inheritance import explain_violation
@@ -56,6 +56,12 @@ AUDIT_TIME_SHARE: Final = 0.03
 """The share of a time limit that is reserved, so that a search that times out is still audited."""
 _MIN_SECONDS: Final = 0.001
 """The time limit of a search that starts after the time is up. A limit must be positive."""
+
+
+class _Audit(NamedTuple):
+    footprints: int
+    """The number of footprints that were run again."""
+    is_complete: bool
 
 
 class Exploration:
@@ -138,7 +144,8 @@ class Exploration:
             slowest = format_slowest(self._costs, in_python) if is_mostly_python(in_python, seconds) else ""
             progress(Counters({**counters, "python_calls": self._python_calls, "seconds": seconds}, slowest))
 
-        report, audited, stop, liveness = None, (0, False), "", None
+        report, liveness, stop = None, None, ""
+        audited = _Audit(0, is_complete=False)
         try:
             with enforce_limits(self._seconds, self._request.memory) as enforced:
                 self._budget.watchdog = enforced.watchdog
@@ -263,19 +270,19 @@ class Exploration:
             audit = ViewAudit(self._system, self._search, self._quotient)
             self._view_doubt = audit.find_doubt(self._request, self._budget)
 
-    def _audit(self, report: Report | SymbolicReport) -> tuple[int, bool]:
-        """Return the number of footprints that were run again, and whether the audit finished."""
+    def _audit(self, report: Report | SymbolicReport) -> _Audit:
+        """Run footprints again, to detect a model that depends on more than its state."""
         audit = self._request.audit
         if audit == "none":
-            return 0, True
+            return _Audit(0, is_complete=True)
         try:
             audited = self._system.audit(
                 AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
             )
             self._audit_identity(report)
         except KeyboardInterrupt:  # the result of the search remains valid
-            return 0, False
-        return audited, not self._budget.is_expired
+            return _Audit(0, is_complete=False)
+        return _Audit(audited, is_complete=not self._budget.is_expired)
 
     def _audit_identity(self, report: Report | SymbolicReport) -> None:
         audit = self._system.identity_audit
@@ -294,7 +301,7 @@ class Exploration:
         self,
         report: Report | SymbolicReport,
         stop: str,
-        audited: tuple[int, bool],
+        audited: _Audit,
         liveness: LivenessResult | None,
     ) -> Result:
         system, request, seconds = self._system, self._request, self._budget.elapsed()
@@ -345,8 +352,8 @@ class Exploration:
             python_calls=self._python_calls,
             python_seconds=self._python_seconds,
             profile=self._costs,
-            audited=audited[0],
-            audit_is_complete=audited[1],
+            audited=audited.footprints,
+            audit_is_complete=audited.is_complete,
             seconds=seconds + (report.previous_seconds if isinstance(report, Report) else 0.0),
             checkpoint=self._checkpoint_folder,
             checkpoint_error=(isinstance(report, Report) and report.journal_error) or "",
@@ -438,9 +445,10 @@ def _add_verdict(system: System, result: Result, view_doubt: Doubt | None) -> Re
 
 
 def _depends_on_liveness(model: Model, result: Result) -> bool:
-    """Return whether a depth limit leaves open what the search is about.
+    """Return whether the verdict needs a liveness property, which a search up to a depth cannot decide.
 
-    That is a liveness property that was selected or that a mutant names, or any if no safety was tested.
+    It does if the user has selected that property, if the model is a mutant that should violate it, or if no
+    safety property was tested.
     """
     if not (open_names := result.undecided_by_depth):
         return False

@@ -142,11 +142,10 @@ def _poll(done: SimpleQueue[_Runner], runners: list[_Runner], progress: Progress
     try:
         return [done.get(timeout=_POLL_SECONDS)]
     except Empty:
-        if progress is not None:
-            explicit = runners[0].counters
-            if explicit:
-                nodes = {k: v for k, v in runners[1].counters.items() if k == "nodes"}
-                progress(Counters({**explicit, **nodes}, getattr(explicit, "slowest", "")))
+        explicit, symbolic = (runner.counters for runner in runners)
+        if progress is not None and explicit:
+            nodes = {"nodes": symbolic["nodes"]} if "nodes" in symbolic else {}
+            progress(Counters({**explicit, **nodes}, getattr(explicit, "slowest", "")))
         return []
 
 

@@ -51,12 +51,13 @@ def render_itf(
             }
         )
     origin = {"format": "ITF", "source": "dscheck", "description": description}
-    document = {
+    document: dict[str, Any] = {
         "#meta": origin if params is None else {**origin, "params": json.dumps(dict(params))},
         "vars": [name for name in states[0] if name != "#meta"],
         "states": states,
-        **({} if trace.loop is None else {"loop": trace.loop}),
     }
+    if trace.loop is not None:
+        document["loop"] = trace.loop
     return json.dumps(document) + "\n"
 
 

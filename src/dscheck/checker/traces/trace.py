@@ -197,6 +197,11 @@ class Trace:
         )
 
 
+def format_call(step: Step) -> str:
+    """Return the label of a step without its message, which a diagram shows separately."""
+    return step.label if step.message is None else step.label.removesuffix(f" {step.message}")
+
+
 def format_addition(before: str, after: str) -> str | None:
     """Return the change as an augmented assignment, such as `+= (3,)` or `|= {c2}`.
 

@@ -135,7 +135,7 @@ class EventReader:
         self.first_late_line: Location | None = None
         """If there are several logs with time stamps that no option names: where one first goes back."""
         self.hosts: set[str] = set()
-        """Those of a ShiViz log, also if the mapping passes over their events."""
+        """The hosts of a ShiViz log, also if the mapping passes over their events."""
         self.descents: Descents | None = None
         """If there is one log, in the order of its lines: where its time stamps go back."""
 
@@ -171,7 +171,11 @@ class EventReader:
             yield Event(where, readings, record, time, self.default.ignored)
 
     def _read_time(self, record: Any, previous: Time | None, where: Location) -> Time | None:
-        """Return the time of an event. In a field that was not asked for, it may be missing or go back."""
+        """Return the time of an event.
+
+        If `order_by` names the field, every event must have it. If the field was detected, an event whose
+        time is missing or goes back gets that of the event before it.
+        """
         field = self._request.time_field
         time = read_time(value := get_first(record, field))
         if previous is None and time is not None:
@@ -199,7 +203,7 @@ class EventReader:
         """Refuse an event without the field that splits the log, but not a fault: all runs share those."""
         field = self._request.each
         if get_path(record, field) is None and get_step_name(readings[0].action or "") not in _NODE_FAULTS:
-            problem = f"the record has no field {field}, so {format_option('each')} cannot tell its run"
+            problem = f"the record has no field {field}, so {format_option('each')} cannot find its run"
             raise LogError(f"{problem}; log the field, or pass over the record in a mapping")
 
     def _find_actor(self, reading: Reading) -> str | None:

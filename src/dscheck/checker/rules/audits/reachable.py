@@ -26,6 +26,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.checker.rules.audits import randomness, snapshots
 from dscheck.checker.rules.audits.snapshots import Mutable
+from dscheck.common.user_frames import nested_codes
 
 _MAX_OBJECTS = 20_000
 _FREE_PREFIX = "free:"
@@ -39,14 +40,6 @@ _DATA_MODULES = ("collections", "queue")
 """The modules of the standard library whose objects are data, unlike loggers, files and threads."""
 _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
 """Names that access the state, besides those of variables."""
-
-
-def nested_codes(code: CodeType) -> Iterator[CodeType]:
-    """Yield a code object, and those of the functions and comprehensions in it."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from nested_codes(constant)
 
 
 def _used_names(code: CodeType) -> set[str]:

@@ -1,8 +1,10 @@
 """The test of a loop, compiled to a function that evaluates it on plain values or gives up.
 
-It either returns what Python would, which then has no effect and raises nothing, or raises. It also gives up
-on whatever would distinguish two nodes or two strings other than by equality, such as their order. So a
-permutation of the operands permutes the elements that pass, as symmetry reduction requires.
+An element may be skipped only if Python would find its test false, without any effect or exception. Where
+that is not certain, the function gives up, and the element is kept.
+
+Symmetry reduction requires that permuting the operands permutes the elements that pass. So the function also
+gives up on whatever distinguishes two nodes or two strings other than by equality, such as their order.
 """
 
 from __future__ import annotations
@@ -34,7 +36,9 @@ class Condition:
         """The parts of the test that do not depend on the element. Its strings are among them."""
         self._is_builtin = is_builtin
         self._names: dict[str, tuple[int, ...]] = {}
+        """For each name in the target: the indices that lead to it in an element."""
         self._lengths: list[tuple[tuple[int, ...], int]] = []
+        """For each tuple in the target: the indices that lead to it, and its length."""
         self._bind(target, ())
         self._test, results = self._compile_test(test)
         self.can_reject = False in results
@@ -65,12 +69,14 @@ class Condition:
                 inner, results = self._compile_test(node.operand)
                 return _call(lambda value: not _truth(value), [inner]), {not result for result in results}
             case ast.BoolOp():
-                decisive, parts, possible = isinstance(node.op, ast.Or), list[Evaluate](), set[bool]()
+                decisive = isinstance(node.op, ast.Or)  # the truth value at which the evaluation stops
+                parts: list[Evaluate] = []
+                possible: set[bool] = set()
                 for value in node.values:
                     part, results = self._compile_test(value)
                     parts.append(part)
                     possible |= results & {decisive}
-                    if results <= {decisive}:
+                    if results <= {decisive}:  # the later operands are never evaluated
                         break
                 else:
                     possible.add(not decisive)

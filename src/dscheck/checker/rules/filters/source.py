@@ -19,6 +19,7 @@ from types import CodeType, FrameType
 from typing import Final
 
 from dscheck.checker.rules.filters.conditions import Condition
+from dscheck.common.user_frames import nested_codes
 
 _CONSUMERS: Final = ("any", "all", "sum", "min", "max", "next", "sorted", "list", "tuple", "set", "frozenset")
 """Built-in functions that keep no reference to a generator."""
@@ -36,7 +37,7 @@ class _Source:
     def __init__(self, text: str, flags: int) -> None:
         with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
             tree = ast.parse(text)
-            self.codes = set(_walk_code(compile(tree, "", "exec", flags, dont_inherit=True)))
+            self.codes = set(nested_codes(compile(tree, "", "exec", flags, dont_inherit=True)))
         self.parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
         self.loops: dict[_Span, _Loop] = {
             _span(node.target): node for node in self.parents if isinstance(node, _Loop)
@@ -90,7 +91,7 @@ def find_condition(frame: FrameType, span: _Span) -> Condition | None:
     loop = source.loops.get(span) if source else None
     if source is None or loop is None or not _is_simple_target(loop.target):
         return None
-    shadowed = {name for inner in _walk_code(code) for name in list_local_names(inner)} | {*frame.f_globals}
+    shadowed = {name for inner in nested_codes(code) for name in list_local_names(inner)} | {*frame.f_globals}
 
     def is_builtin(name: str) -> bool:
         return name not in shadowed and frame.f_builtins.get(name) is _BUILTINS[name]
@@ -129,7 +130,10 @@ def _list_comprehension_tests(
 
 
 def _is_called_by_parent(source: _Source, frame: FrameType, consumer: str) -> bool:
-    """Return whether the code around a comprehension calls it, matches the text and has no such local."""
+    """Return whether a comprehension's elements really go to the built-in function `consumer`.
+
+    That is so if the function around it is its caller, matches the source text, and does not shadow the name.
+    """
     if frame.f_back is None:
         return False
     parent = frame.f_back.f_code
@@ -232,10 +236,3 @@ def _list_names(nodes: Iterable[ast.AST]) -> set[str]:
 
 def _span(node: ast.expr) -> _Span:
     return node.lineno, node.end_lineno, node.col_offset, node.end_col_offset
-
-
-def _walk_code(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _walk_code(constant)

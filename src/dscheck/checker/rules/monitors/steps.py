@@ -196,9 +196,7 @@ class StepTable:
             outcome = self._call("step", state, probe)
         except _ResultAccessed:
             return [(Transition(state, after), after) for after in self._step(state, operation, UNKNOWN)]
-        candidates = Numbering()
-        for candidate in probe.candidates:
-            candidates.number(candidate)
+        candidates = Numbering(*probe.candidates)
         outcomes: list[tuple[Hashable, Hashable]] = []
         for result in candidates.values:
             outcomes += ((Exactly(result), after) for after in self._step(state, operation, result))

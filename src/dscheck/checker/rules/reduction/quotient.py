@@ -68,7 +68,7 @@ class Quotient:
     def is_always_none(self) -> bool:
         """Whether the views of variables have returned nothing but None, as without a `return`."""
         views = cast("Iterable[tuple[tuple[Hashable, ...], ...]]", self.representatives)
-        return bool(self._parts) and all(part is None for view in views for part in view[0])
+        return bool(self._parts) and all(part is None for parts, _, _ in views for part in parts)
 
     def is_within_bounds(self, state: State) -> bool:
         return all(self._system.run(tree, observe_state(state), ()).result for tree in self._bounds)
@@ -113,5 +113,5 @@ class Quotient:
                 copies[tuple(view for view in views if view is not None) or None] += 1
             else:
                 copies[evaluate_message_view(model, slot.place.key)] += slot.values[number]  # type: ignore[arg-type]
-        del copies[None]
+        del copies[None]  # the messages that their view hides, and the channels with only such messages
         return frozenset(copies if model.network == "persistent" else copies.items())

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
+
+from dscheck.checker.traces.pictures.dot import quote
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -24,11 +25,6 @@ def _render_lines(graph: nx.MultiDiGraph[int]) -> Iterator[str]:
         style = ", penwidth=3" if data["initial"] else ""
         if data["broken"]:
             style += ', fillcolor="#fbe3e0"'
-        yield f"{node} [label={_quote(label)}{style}];"
+        yield f"{node} [label={quote(label)}{style}];"
     for source, target, label in graph.edges(data="label"):
-        yield f"{source} -> {target} [label={_quote(label)}];"
-
-
-def _quote(text: str) -> str:
-    """Return a Graphviz string with left-justified lines."""
-    return json.dumps(text, ensure_ascii=False).replace("\\n", "\\l")
+        yield f"{source} -> {target} [label={quote(label)}];"

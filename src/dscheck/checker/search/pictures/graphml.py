@@ -14,7 +14,12 @@ def render_graphml(graph: nx.MultiDiGraph[int]) -> str:
 
     flat: nx.MultiDiGraph[int] = nx.MultiDiGraph()
     for node, data in graph.nodes(data=True):
-        extra = {"messages": "\n".join(data["messages"]), "broken": ", ".join(data["broken"])}
-        flat.add_node(node, **{"initial": data["initial"]} | extra | data["variables"])
+        attributes = {
+            "initial": data["initial"],
+            "messages": "\n".join(data["messages"]),
+            "broken": ", ".join(data["broken"]),
+            **data["variables"],
+        }
+        flat.add_node(node, **attributes)
     flat.add_edges_from(graph.edges(data=True))
     return "\n".join(nx.generate_graphml(flat)) + "\n"

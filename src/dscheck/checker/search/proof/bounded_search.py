@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Search
+from dscheck.checker.rules.slot import is_same_state
 from dscheck.checker.search.proof.solving import ProofAborted
 
 if TYPE_CHECKING:
@@ -64,9 +65,3 @@ class BoundedSearch:
             if is_same_state(self._search.state(index), state):
                 return self._search.path(index)
         return None
-
-
-def is_same_state(first: State, second: State) -> bool:
-    """Return whether two states are equal. Slots that were allocated later are 0 in the shorter one."""
-    length = min(len(first), len(second))
-    return list(first[:length]) == list(second[:length]) and not any((*first[length:], *second[length:]))

@@ -138,7 +138,7 @@ class _Prover:
     def run(self) -> Proof:
         """Run the proof within its limits.
 
-        The outcome is built afterwards, so that they cannot abort that.
+        The outcome is built afterwards, so that a limit cannot interrupt its construction.
         """
         try:
             with enforce_limits(self._request.time, self._request.memory) as enforced:
@@ -170,7 +170,9 @@ class _Prover:
             self._base = BoundedSearch(self._system, request.search, request.k - 1, self._budget)
             self._base_stats = self._base.stats
             report = self._base.report
-            kind, tree, _ = report.finding or ("", -1, [])
+            if report.finding is None:
+                return report
+            kind, tree, _ = report.finding
             violated = self._system.instances[tree]
             if kind != "always" or not self._drop_failed([violated.name]):
                 return report

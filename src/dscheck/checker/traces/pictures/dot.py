@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from dscheck.checker.traces.pictures.arrows import Delivery, find_arrows
 from dscheck.checker.traces.terminal import format_start
+from dscheck.checker.traces.trace import format_call
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
@@ -26,13 +27,13 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
     yield 'edge [fontname="monospace", fontsize=9];'
     if finding is not None:
         suffix = f" for {finding.arguments_text}" if finding.arguments_text else ""
-        yield f"label={_quote(f'{finding.name}{suffix}')}; labelloc=t;"
+        yield f"label={quote(f'{finding.name}{suffix}')}; labelloc=t;"
     if trace.free:
         label = "\n".join(["set-up", *(line.text.strip() for line in format_start(trace))])
-        yield f"0 [label={_quote(label)}];"
+        yield f"0 [label={quote(label)}];"
     for name in dict.fromkeys(step.actor for step in trace.steps):
         numbers = [number for number, step in enumerate(trace.steps, 1) if step.actor == name]
-        yield f"subgraph {_quote(f'cluster {name}')} {{ label={_quote(name)}; color=gray;"
+        yield f"subgraph {quote(f'cluster {name}')} {{ label={quote(name)}; color=gray;"
         yield from (
             f"  {number} [{_format_attributes(number, trace.steps[number - 1])}];" for number in numbers
         )
@@ -45,19 +46,19 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
     for arrow in find_arrows(trace):
         if arrow.sent and arrow.arrived:
             lost = ", color=red, arrowhead=tee" if arrow.delivery is Delivery.LOST else ""
-            yield f"{arrow.sent} -> {arrow.arrived} [label={_quote(arrow.message.body)}{lost}];"
+            yield f"{arrow.sent} -> {arrow.arrived} [label={quote(arrow.message.body)}{lost}];"
     if trace.loop is not None and trace.steps[trace.loop :]:
         attributes = 'label="forever", style=dashed, constraint=false'
         yield f"{len(trace.steps)} -> {trace.loop + 1} [{attributes}];"
 
 
 def _format_attributes(number: int, step: Step) -> str:
-    call = step.label if step.message is None else step.label.removesuffix(f" {step.message}")
+    call = format_call(step)
     label = "\n".join([f"{number}. {call}", *map(str, step.operations), *map(str, step.changes)])
     colour = ', fillcolor="#fbe3e0"' if step.kind == "fault" else ""
-    return f"label={_quote(label)}{colour}{'' if step.is_needed else ', fontcolor=gray'}"
+    return f"label={quote(label)}{colour}{'' if step.is_needed else ', fontcolor=gray'}"
 
 
-def _quote(text: str) -> str:
+def quote(text: str) -> str:
     """Return a Graphviz string with left-justified lines."""
     return json.dumps(text, ensure_ascii=False).replace("\\n", "\\l")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.pictures.arrows import Arrow, Delivery, find_arrows
 from dscheck.checker.traces.terminal import format_start
+from dscheck.checker.traces.trace import format_call
 from dscheck.common.text import escape_unprintable
 
 if TYPE_CHECKING:
@@ -50,18 +51,19 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 def _format_step(step: Step) -> str:
     """Format a step and its changes, without its message, which has its own arrow."""
-    call = step.label if step.message is None else step.label.removesuffix(f" {step.message}")
+    call = format_call(step)
     return "<br/>".join(map(_escape, [call, *map(str, step.operations), *map(str, step.changes)]))
 
 
 def _format_arrow(arrow: Arrow, lanes: dict[str, str]) -> str:
-    src, dst = arrow.message.src, arrow.message.dst
-    ends = (lanes.get(end, end) for end in (src or _ANONYMOUS_LANE, dst))
-    return f"{_ARROWS[arrow.delivery].join(ends)}: {_escape(arrow.message.body)}"
+    src, dst = arrow.message.src or _ANONYMOUS_LANE, arrow.message.dst
+    route = lanes.get(src, src) + _ARROWS[arrow.delivery] + lanes.get(dst, dst)
+    return f"{route}: {_escape(arrow.message.body)}"
 
 
 def _span_all(lanes: dict[str, str]) -> str:
-    first, *_, last = [*lanes.values(), *lanes.values()]
+    names = list(lanes.values())
+    first, last = names[0], names[-1]
     return first if first == last else f"{first},{last}"
 
 

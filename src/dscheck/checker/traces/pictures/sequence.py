@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.pictures.arrows import Arrow, Delivery, find_arrows
 from dscheck.checker.traces.terminal import format_start, format_step
-from dscheck.checker.traces.trace import Step
+from dscheck.checker.traces.trace import Step, format_call
 from dscheck.common.html.document import asset, colours
 from dscheck.common.html.svg import CHARACTER_WIDTH, element, text, text_width, title
 from dscheck.common.text import wrap_words
@@ -191,7 +191,7 @@ def _build_row(number: int, step: Step) -> _Row:
 
 def _format_box(step: Step) -> Iterator[tuple[str, str]]:
     """Yield the lines of a step's box, without the actor, which the lane shows."""
-    call = step.label if step.message is None else step.label.removesuffix(f" {step.message}")
+    call = format_call(step)
     cross = "✕ " if step.kind == "fault" and step.name == "crash" else ""
     yield from (
         ("call", part) for part in wrap_words(cross + call.removesuffix(f"({step.actor})"), _BOX_COLUMNS)
