@@ -170,7 +170,7 @@ def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
     """Yield the fields that the default mapping ignored; those that may matter come first."""
     unused = dict(attempt.reader.default.unused)
     if attempt.search:
-        for field, reason in attempt.search.ties.find().items():
+        for field, reason in attempt.search.ignored_fields.find_relevant().items():
             unused[field] = unused.get(field) or reason
     suspects = [field for field, reason in unused.items() if reason]
     for field in suspects[:_MAX_SUSPECTS]:

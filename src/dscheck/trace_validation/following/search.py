@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.trace_validation.following.ties import Ties
+from dscheck.trace_validation.following.ignored_fields import IgnoredFields
 from dscheck.trace_validation.inputs.events import Event
 from dscheck.trace_validation.inputs.streams import Stream, get_clock_sum, get_time, is_before
 from dscheck.trace_validation.semantics.execution import Execution
@@ -110,7 +110,7 @@ class Search:
         self.hidden_tried: Counter[str] = Counter()
         self.needs_more_hidden = False
         """Whether the limit on hidden steps kept the search from some state."""
-        self.ties = Ties(interpreter)
+        self.ignored_fields = IgnoredFields(interpreter)
 
     def run(self) -> None:
         """Search until a goal is found, or all goals of a partial search, or nothing is left."""
@@ -282,7 +282,7 @@ class Search:
         apply = self._interpreter.apply
         found = [after for state in states for one in event.readings for after in apply(state, one, where)]
         if event.ignored:
-            self.ties.observe(event, found)
+            self.ignored_fields.observe(event, found)
         if len(event.readings) > 1:
             for state in found:
                 state.liberties = add_liberty(state.liberties, Liberty.CHOSEN_READINGS)

@@ -71,7 +71,7 @@ class _Sighting:
     """Those parts in the first possible state."""
 
 
-class Ties:
+class IgnoredFields:
     """Compares the ignored fields of a log with the model."""
 
     def __init__(self, interpreter: Interpreter) -> None:
@@ -104,18 +104,18 @@ class Ties:
                 sighting.parts[part.name] = sighting.parts.get(part.name) or _agrees(part.value, value)
                 sighting.examples.setdefault(part.name, part)
 
-    def find(self) -> dict[str, str]:
-        """Return the ignored fields that are tied to the model, each with the reason."""
-        tied = {}
+    def find_relevant(self) -> dict[str, str]:
+        """Return the ignored fields whose values match a part of the model, each with the reason."""
+        relevant = {}
         for name, by_place in self._sightings.items():
             sightings = [by_place[where] for where in sorted(by_place)]
             if _is_counter(name, sightings) or _repeats_a_field(sightings):
                 continue
             if argument := _find_argument(sightings):
-                tied[name] = f"its values fit the argument {argument}, which was guessed"
+                relevant[name] = f"its values fit the argument {argument}, which was guessed"
             elif part := _find_part(sightings) or self._find_accompanied_variable(by_place):
-                tied[name] = f"its values follow {part}, which was not compared with it"
-        return tied
+                relevant[name] = f"its values follow {part}, which was not compared with it"
+        return relevant
 
     def _find_accompanied_variable(self, by_place: Mapping[Location, _Sighting]) -> str:
         """Return a variable of nodes that a field stands for, although the field hardly changes.
