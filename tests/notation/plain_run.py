@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from dscheck import Message, Model
-from dscheck.checker.notation.in_flight import MessageFilter
+from dscheck.checker.notation.network import MessageFilter
 from dscheck.checker.notation.operations import Event
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
 from dscheck.checker.notation.values import format_value, order

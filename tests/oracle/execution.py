@@ -6,8 +6,8 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from dscheck.checker.notation.in_flight import MessageFilter
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.network import MessageFilter
 from dscheck.checker.notation.operations import Event
 from dscheck.checker.notation.properties import MONITORED, ReadOnly
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running

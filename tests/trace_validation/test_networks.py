@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 
 from dscheck import Message, Model, Node, action, always, budget, explore, follow, receive, require, var
-from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.network import NETWORK_KINDS
 
 EVENTS = [(name, number) for name in ("send", "on_item") for number in (0, 1)]
 LENGTH = 4

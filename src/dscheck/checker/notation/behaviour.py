@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Union, get_args, get_origin
 from dscheck._compat.catalogue import Translator
 from dscheck.checker.notation.annotations import resolve
 from dscheck.checker.notation.marks import Declared, declared_in
+from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import MONITORED
@@ -84,10 +85,7 @@ class Behaviour:
     def list_received(self, name: str | None = None) -> list[type[Message]]:
         """Return the message classes, with their subclasses, that one handler or any handler receives."""
         named = (message for (message, _), handler in self._handlers.items() if name in (None, handler.name))
-        classes = list(dict.fromkeys(named))
-        for cls in classes:
-            classes += [subclass for subclass in cls.__subclasses__() if subclass not in classes]
-        return classes
+        return with_subclasses(named)
 
     def make_translator(self) -> Translator:
         """Return the translator for the former names of the model's methods and messages."""
@@ -157,20 +155,18 @@ class Behaviour:
             )
         annotation, owner = self._find_annotation(declared, parameter)
         if annotation is Parameter.empty:
-            node_classes = [type(node_advice).__name__ for node_advice in self._layout.nodes] or ["Server"]
-            node_advice = (
-                f"write `{parameter.name}: {node_classes[0]}`, or another class of nodes, enum or domain"
-            )
-            last = list(signature(declared.function).parameters)[-1]
-            is_message = declared.kind == "receive" and parameter.name == last
-            message_advice = (
-                f"write the class of the messages that it receives, such as `{parameter.name}: Vote`"
-            )
             raise ModelError(
                 f"{declared}: the parameter `{parameter.name}` has no annotation to give its range; "
-                f"{message_advice if is_message else node_advice}"
+                f"{self._suggest_annotation(declared, parameter.name)}"
             )
         return resolve(annotation, owner, _describe_parameter(declared, parameter.name), self._model)
+
+    def _suggest_annotation(self, declared: Declared, name: str) -> str:
+        *_, last = signature(declared.function).parameters
+        if declared.kind == "receive" and name == last:
+            return f"write the class of the messages that it receives, such as `{name}: Vote`"
+        example = type(self._layout.nodes[0]).__name__ if self._layout.nodes else "Server"
+        return f"write `{name}: {example}`, or another class of nodes, enum or domain"
 
     def _parameter_range(self, declared: Declared, name: str, annotation: Any) -> ParameterRange:
         context = _describe_parameter(declared, name)
@@ -188,12 +184,8 @@ class Behaviour:
         is_batch = len(annotations) == 2 and _is_variadic_tuple(annotations[1])
         if is_batch:
             annotations[1] = get_args(annotations[1])[0]
-        classes = [_classes(annotation) for annotation in annotations]
-        matches = [
-            all(issubclass(cls, base) for cls in group)
-            for group, base in zip(classes, (Node, Message), strict=False)
-        ]
-        if len(classes) != 2 or not all(matches):
+        nodes, messages = map(_classes, annotations) if len(annotations) == 2 else ((), ())
+        if not (_are_subclasses(nodes, Node) and _are_subclasses(messages, Message)):
             raise ModelError(
                 f"{declared}: a handler has two parameters, the node that receives and the message; "
                 f"write `def {declared.name}(self, s: Server, m: Vote) -> None`, or "
@@ -201,9 +193,8 @@ class Behaviour:
             )
         if is_batch:
             self._check_batches_allowed(declared)
-            received = {"nodes": classes[0], "messages": classes[1]}
-            declared = replace(declared, options={**declared.options, **received})
-        for node, message in product(*classes):
+            declared = replace(declared, options={**declared.options, "nodes": nodes, "messages": messages})
+        for node, message in product(nodes, messages):
             other = self._handlers.setdefault((message, node), declared)
             if other is not declared:
                 raise ModelError(
@@ -241,10 +232,14 @@ def _classes(annotation: Any) -> tuple[type[Any], ...]:
     return tuple(part if isinstance(part, type) else object for part in parts)
 
 
+def _are_subclasses(classes: tuple[type, ...], base: type) -> bool:
+    return bool(classes) and all(issubclass(cls, base) for cls in classes)
+
+
 def _find_message_classes(annotations: list[Any]) -> tuple[type[Message], ...]:
     """Return the message classes of a method whose one parameter is a message; otherwise none."""
     classes = _classes(annotations[0]) if len(annotations) == 1 else ()
-    return classes if all(issubclass(cls, Message) for cls in classes) else ()
+    return classes if _are_subclasses(classes, Message) else ()
 
 
 def _to_snake_case(name: str) -> str:

@@ -6,24 +6,18 @@ A copy is still a name of its node: it equals the node, and stands for it where 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from copy import deepcopy
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any
 
 from dscheck.checker.notation.introspection import NodeCopy, Ranked, rebuild
-from dscheck.checker.notation.run import current_run
+from dscheck.checker.notation.run import Collection, Place, current_run
 from dscheck.common.user_frames import is_user_code
 
-if TYPE_CHECKING:
-    from dscheck.checker.notation.run import Collection, Place
-    from dscheck.checker.notation.variables import Variable
 
-_KEPT_MEMBERS: Final = ("__qualname__", "__module__")
-
-
-def copy_node(node: Any, variables: dict[str, Variable], *, is_deep: bool) -> Any:
-    """Return the result of `copy` or `deepcopy` of a node. Only they may call its caller."""
+def copy_node(node: Any, variables: Mapping[str, object], *, is_deep: bool) -> Any:
+    """Implement `Node.__copy__` and `Node.__deepcopy__`. It counts frames, so only they may call it."""
     run = current_run()
     if run is None or node.layout.model.in_setup or not _is_requested_by_model():
         return node
@@ -44,6 +38,7 @@ def _is_requested_by_model() -> bool:
 
     Elsewhere, as in a record or a key, a node is only a name.
     """
+    # Find the outermost call in the module `copy`. Its first argument is the whole object to copy.
     frame = sys._getframe(3)
     while frame.f_back is not None and frame.f_back.f_globals is frame.f_globals:
         frame = frame.f_back
@@ -61,7 +56,7 @@ _is_user_file: Callable[[str], bool] = cache(is_user_code)
 
 @cache
 def _copy_class(cls: type) -> type:
-    members = {name: getattr(cls, name) for name in _KEPT_MEMBERS}
+    members = {"__qualname__": cls.__qualname__, "__module__": cls.__module__}
     return type(cls)(cls.__name__, (NodeCopy, cls), members)
 
 

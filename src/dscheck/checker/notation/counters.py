@@ -118,14 +118,9 @@ class Counter(NotAValue):
         offset = self._offset
         if isinstance(other, int):  # fold the offset into the operand, so that equal comparisons share a view
             other, offset = other - offset, 0
-        return cast(
-            bool,
-            require_run(self._base).view(
-                self._base,
-                f"{sign} {other!r}" if not offset else (sign, offset, key(other)),
-                lambda value: compare(value + offset, other),
-            ),
-        )
+        name = (sign, offset, key(other)) if offset else f"{sign} {other!r}"
+        run = require_run(self._base)
+        return cast(bool, run.view(self._base, name, lambda value: compare(value + offset, other)))
 
     def __eq__(self, other: object) -> bool:
         return self._compare("==", operator.eq, other)

@@ -6,7 +6,7 @@ called in each state later. A formula is true or false at a position of a run: a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from inspect import ismethod
 from types import FunctionType
@@ -20,9 +20,10 @@ from dscheck.checker.notation.closures import (
     needs_arguments,
 )
 from dscheck.checker.notation.conditions import describe_value
-from dscheck.checker.notation.marks import mark_of
+from dscheck.checker.notation.marks import Declared, mark_of
+from dscheck.checker.notation.parameters import FAULTS
 from dscheck.checker.notation.run import current_run
-from dscheck.checker.notation.step_patterns import StepPattern, resolve_step
+from dscheck.checker.notation.values import format_value, key
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ BOOLEAN_ADVICE: Final = (
     "write &, | and ~ for `and`, `or` and `not`, implies(...) for `if`, and all_of(...) or any_of(...) for "
     "all(...) or any(...)"
 )
+_BUDGET_OF_FAULT: Final = {fault: fault for fault in FAULTS} | {"heal": "partition"}
 
 Operator = Literal["not", "and", "or", "implies", "always", "eventually", "until"]
 
@@ -102,6 +104,26 @@ class Condition(Atom):
     """A function of the state."""
 
     function: Callable[[], object]
+
+
+@dataclass(frozen=True, eq=False)
+class StepPattern:
+    """The steps of one action, handler or fault whose arguments start with `args`."""
+
+    kind: str
+    """action, receive or fault."""
+    name: str
+    args: tuple[Any, ...]
+
+    @property
+    def identity(self) -> Hashable:
+        return self.kind, self.name, key(self.args)
+
+    def matches(self, kind: str, name: str, args: Sequence[Any]) -> bool:
+        return (kind, name) == (self.kind, self.name) and key(tuple(args[: len(self.args)])) == key(self.args)
+
+    def __str__(self) -> str:
+        return ", ".join([self.name, *map(format_value, self.args)])
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -181,8 +203,9 @@ def require_scope(caller: str) -> FormulaScope:
     if isinstance(run, FormulaScope):
         return run
     name = getattr(run, "property", None)
+    prefix = f"{name}: " if name else ""
     raise ModelError(
-        f"{f'{name}: ' if name else ''}{caller} builds a temporal formula, which is not True or False in one "
+        f"{prefix}{caller} builds a temporal formula, which is not True or False in one "
         "state. Use it in a method marked @temporal, outside any lambda, as in `return "
         "always(implies(lambda: j.started, eventually(lambda: j.done)))`"
     )
@@ -206,7 +229,7 @@ def combine(operator: Operator, caller: str, *operands: object) -> Formula:
 
 
 def now(condition: Callable[[], bool]) -> Formula:
-    """Return a condition as a formula, as `~`, and `&` or `|` between two conditions, need it."""
+    """Return a condition as a formula, so that `~`, `&` and `|` work on it; they do not on a lambda."""
     return require_scope("now(...)").to_formula(condition, "now(...)")
 
 
@@ -245,6 +268,9 @@ def _collect(operands: Iterable[Operand], others: tuple[object, ...], caller: st
     return [scope.to_formula(operand, caller) for operand in operands]
 
 
+# -- formulas about steps
+
+
 def enabled(step: Callable[..., None] | str, *args: Any) -> Formula:
     """Return the formula that a step can be taken, and would change the state. (TLA+: ENABLED <<A>>_vars.)
 
@@ -265,5 +291,48 @@ def taken(step: Callable[..., None] | str, *args: Any) -> Formula:
 
 def _test_step(test: Literal["enabled", "taken"], step: object, args: tuple[Any, ...]) -> Formula:
     scope = require_scope(f"{test}(...)")
-    pattern = resolve_step(scope.model, step, args, f"{scope.name}: {test}(...)")
+    pattern = _resolve_step(scope.model, step, args, f"{scope.name}: {test}(...)")
     return scope.intern((test, pattern.identity), StepTest(test, pattern))
+
+
+def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str) -> StepPattern:
+    """Return the pattern of a method or the name of a fault; raise ModelError if no step can match it."""
+    if isinstance(step, str) and step in _BUDGET_OF_FAULT:
+        if _BUDGET_OF_FAULT[step] not in model.layout.budgets:
+            raise ModelError(
+                f'{caller}: {model} has no {step}; declare budget("{_BUDGET_OF_FAULT[step]}", 1)'
+            )
+        pattern = StepPattern("fault", step, args)
+        candidates = [(node,) for node in model.layout.nodes] if step in ("crash", "restart") else []
+    else:
+        declared = _find_method(model, step, caller)
+        pattern = StepPattern(declared.kind, declared.name, args)
+        candidates = list(_list_arguments(model, declared))
+    is_hashable = all(isinstance(arg, Hashable) for arg in args)
+    if args and not (is_hashable and any(pattern.matches(pattern.kind, pattern.name, c) for c in candidates)):
+        example = ", ".join(map(format_value, candidates[0])) if candidates else ""
+        advice = f"write its first arguments, such as {example}, or none" if example else "write none"
+        raise ModelError(
+            f"{caller}: {pattern.name} never has the arguments {', '.join(map(format_value, args))}; {advice}"
+        )
+    return pattern
+
+
+def _find_method(model: Model, step: object, caller: str) -> Declared:
+    methods = [*model.declared("action"), *model.declared("receive")]
+    if ismethod(step) and step.__self__ is model:
+        matching = [method for method in methods if getattr(model, method.name) == step]
+        if len(matching) == 1:
+            return matching[0]
+    given = f"the method {step.__name__}" if ismethod(step) else describe_value(step)
+    raise ModelError(
+        f"{caller} was given {given}; write one action or handler of the model without calling it, such as "
+        f'self.{methods[0].name}, or a fault, such as "crash"'
+    )
+
+
+def _list_arguments(model: Model, declared: Declared) -> Iterator[tuple[Any, ...]]:
+    """Yield the arguments of an action, or the nodes at which a handler may receive."""
+    if declared.kind == "action":
+        return model.instances_of(declared)
+    return ((node,) for node in model._behaviour.list_receivers(declared.name))

@@ -118,9 +118,10 @@ class Bindings:
         parts = [target.variable.parts(target.owner, held) for target, held in rebound]
         self._current |= dict(chain.from_iterable(parts))
         self._reject_aliasing()
-        for write in [
+        writes = [
             target.variable.prepare_write(target.owner, held, target.key) for target, held in self._rebound()
-        ]:
+        ]
+        for write in writes:
             write()
 
     def _rebound(self) -> list[tuple[Target, Any]]:

@@ -78,8 +78,12 @@ _BUILTIN_READERS: dict[type, Callable[[Any], Hashable]] = {
 _PATHS = [f"{pure}{system}Path" for pure in ("Pure", "") for system in ("Posix", "Windows")]
 _ADDRESSES = [f"IPv{version}{suffix}" for version in "46" for suffix in ("Address", "Network", "Interface")]
 _IDENTIFIED_BY_REPR = (
-    *("builtins.range", "decimal.Decimal", "fractions.Fraction"),
-    *("datetime.date", "datetime.timedelta", "datetime.timezone"),
+    "builtins.range",
+    "decimal.Decimal",
+    "fractions.Fraction",
+    "datetime.date",
+    "datetime.timedelta",
+    "datetime.timezone",
     *(f"ipaddress.{name}" for name in _ADDRESSES),
     *(f"{module}.{name}" for module in ("pathlib", "pathlib._local") for name in _PATHS),
 )
@@ -226,14 +230,14 @@ def _has_opaque_data(cls: type) -> bool:
     base, slots = cls.__base__, _declared_slots(cls)
     assert base is not None, "only object has no base"
     # Newer Python versions store dicts and weak references before the object, at negative offsets.
-    has_dict = not base.__dictoffset__ and cls.__dictoffset__ in (
-        -_POINTER_BYTES,
-        *range(1, cls.__basicsize__),
-    )
-    has_references = cls.__weakrefoffset__ > 0 and not base.__weakrefoffset__
-    expected_bytes = _POINTER_BYTES * (len(slots) + has_dict + has_references)
+    is_dict_inside = cls.__dictoffset__ == -_POINTER_BYTES or 0 < cls.__dictoffset__ < cls.__basicsize__
+    pointers = len(slots)
+    if is_dict_inside and not base.__dictoffset__:
+        pointers += 1
+    if cls.__weakrefoffset__ > 0 and not base.__weakrefoffset__:
+        pointers += 1
     return (
-        cls.__basicsize__ - base.__basicsize__ != expected_bytes
+        cls.__basicsize__ - base.__basicsize__ != pointers * _POINTER_BYTES
         or cls.__itemsize__ != base.__itemsize__
         or len(_member_descriptors(cls)) > len(slots)
     )

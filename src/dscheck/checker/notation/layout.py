@@ -205,7 +205,8 @@ class Layout:
     def _table_keys(self, owner: Model | Node, name: str) -> tuple[Any, ...]:
         arguments = self._type_arguments(owner, name)
         declared_keys = tuple(getattr(type(owner), name).declared)
-        keys = (universe if declared_keys else enumerate_range)(arguments[0], self) if arguments else None
+        list_keys = universe if declared_keys else enumerate_range
+        keys = list_keys(arguments[0], self) if arguments else None
         if keys is None and not declared_keys:
             advice = (
                 suggest_finite_type(arguments[0]) if arguments else f"write `{name}: dict[Server, int] = ...`"

@@ -13,7 +13,9 @@ from inspect import getattr_static, isfunction, unwrap
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
+from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.marks import MARKED, Mark, declared_in, mark_of
+from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.revisions import is_user_class
 from dscheck.checker.notation.source import (
     SourceFile,
@@ -52,7 +54,9 @@ def _explain_displaced(model: type, cls: type, function: FunctionType, member: A
         if not any(one.name == name and one.kind == mark.kind for one in declared_in(model)):
             wrapper = "a decorator" if isfunction(member) else f"@{type(member).__name__.strip('_')}"
             advice = "remove it, or give its wrapper @functools.wraps" if isfunction(member) else "remove it"
-            yield LostMark(f"{subject}: {wrapper} hides @{mark.kind}, which would be ignored; {advice}", True)
+            yield LostMark(
+                f"{subject}: {wrapper} hides @{mark.kind}, which would be ignored; {advice}", is_certain=True
+            )
         return
     later = unwrap(member).__code__ if isfunction(member) else None
     if later and _outline(member) == _outline(function):
@@ -61,7 +65,7 @@ def _explain_displaced(model: type, cls: type, function: FunctionType, member: A
     is_conditional = later is not None and _find_indentation(later) != _find_indentation(code)
     yield LostMark(
         f"{subject} is marked @{mark.kind}, but {other} has the same name and replaces it; rename one",
-        not is_conditional,
+        is_certain=not is_conditional,
     )
 
 
@@ -70,11 +74,7 @@ def _wraps(member: Any, function: FunctionType, depth: int = 5) -> bool:
     if member is function or depth == 0:
         return member is function
     inner = [getattr(member, name, None) for name in ("__wrapped__", "fget", "func")]
-    for cell in (member.__closure__ or ()) if isfunction(member) else ():
-        try:
-            inner.append(cell.cell_contents)
-        except ValueError:  # not bound
-            continue
+    inner += list_captured(member).values()
     return any(_wraps(part, function, depth - 1) for part in inner if callable(part))
 
 
@@ -136,7 +136,7 @@ def _find_in_file(
             )
             lost = LostMark(f"{subject}, but is outside of {own[previous].__name__}; indent it", is_certain)
         elif scope is source.tree and _is_stray_global(node, previous, namespace, root):
-            lost = LostMark(f"{subject}, but is in no class; move it into the model", False)
+            lost = LostMark(f"{subject}, but is in no class; move it into the model", is_certain=False)
         else:
             continue
         if not _is_in_a_model(source, node, root):
@@ -184,12 +184,6 @@ def _is_stray_global(
 
 def _is_in_a_model(source: SourceFile, node: ast.FunctionDef, root: type) -> bool:
     """Return whether any model has the function, as after `setattr` in another file."""
-    models = [root]
-    for model in models:
-        models += model.__subclasses__()
-    codes = (
-        function.__code__
-        for cls in {base for model in models for base in model.__mro__}
-        for function in list_functions(cls)
-    )
+    classes = {base for model in with_subclasses([root]) for base in model.__mro__}
+    codes = (function.__code__ for cls in classes for function in list_functions(cls))
     return any(code.co_filename == source.name and source.find_function(code) is node for code in codes)

@@ -18,30 +18,26 @@ from dscheck.common.errors import ModelError, call_model_method
 
 F = TypeVar("F", bound=Callable[..., Any])
 MARKED: Final = "__dscheck_marked__"
-"""A class attribute: each marked function of the class body that lost its name, with what has it instead."""
+"""A class attribute: pairs of a marked function and the member that later replaced it in the class body."""
 _MARK = "_dscheck_mark"
 _ATOMICITY_ADVICE = (
     "must run atomically; write it without `yield`, `async` and `await`, as several actions if necessary"
 )
-_STACKING_ADVICE = {
-    (
-        outer,
-        inner,
-    ): f"decorators do not nest: write @{combined} alone, two methods, or a @temporal formula"
-    for outer, inner, combined in (
-        ("always", "eventually", "always_eventually"),
-        ("eventually", "always", "eventually_always"),
-        ("always", "sometimes", "recoverable"),
-        *(("always", kind, kind) for kind in ("always", "every_step", "leads_to", "recoverable")),
-        *(
-            (outer, kind, kind)
-            for outer in ("always", "eventually")
-            for kind in ("always_eventually", "eventually_always")
-        ),
-        ("eventually", "eventually", "eventually"),
-    )
+_COMBINED_KINDS = {
+    ("always", "always"): "always",
+    ("always", "every_step"): "every_step",
+    ("always", "leads_to"): "leads_to",
+    ("always", "sometimes"): "recoverable",
+    ("always", "recoverable"): "recoverable",
+    ("always", "eventually"): "always_eventually",
+    ("always", "always_eventually"): "always_eventually",
+    ("always", "eventually_always"): "eventually_always",
+    ("eventually", "always"): "eventually_always",
+    ("eventually", "eventually"): "eventually",
+    ("eventually", "always_eventually"): "always_eventually",
+    ("eventually", "eventually_always"): "eventually_always",
 }
-"""Advice for stacked temporal decorators whose combination exists as a single decorator."""
+"""The single decorator that means the same as two stacked ones, by the outer and the inner."""
 
 
 @dataclass(frozen=True)
@@ -110,7 +106,9 @@ def mark(function: F, kind: str, **options: Any) -> F:
     if inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise ModelError(f"{function.__qualname__}: a method marked @{kind} {_ATOMICITY_ADVICE}")
     if (other := mark_of(function)) is not None:
-        advice = _STACKING_ADVICE.get((kind, other.kind), "write two methods")
+        advice = "write two methods"
+        if combined := _COMBINED_KINDS.get((kind, other.kind)):
+            advice = f"decorators do not nest: write @{combined} alone, two methods, or a @temporal formula"
         raise ModelError(f"{function.__qualname__} is marked @{other.kind} and @{kind}; {advice}")
     if (namespace := _find_class_body(function)) is not None:
         namespace.setdefault(MARKED, _ClassBody()).append(function)

@@ -1,10 +1,13 @@
-"""The members of model and node classes, in order of definition."""
+"""The members and the subclasses of model, node and message classes, in order of definition."""
 
 from __future__ import annotations
 
-from typing import Any, Final, NoReturn
+from collections.abc import Iterable
+from typing import Any, Final, NoReturn, TypeVar
 
 from dscheck._compat.catalogue import iter_own_members
+
+T = TypeVar("T")
 
 
 class _Absent:
@@ -28,3 +31,11 @@ def list_members(cls: type) -> list[tuple[type, str, Any]]:
             else:
                 members.append((base, name, value))
     return members
+
+
+def with_subclasses(roots: Iterable[type[T]]) -> list[type[T]]:
+    """Return the classes and all their subclasses, each once, in breadth-first order."""
+    classes = list(dict.fromkeys(roots))
+    for cls in classes:  # the list is also the queue
+        classes += [subclass for subclass in cls.__subclasses__() if subclass not in classes]
+    return classes

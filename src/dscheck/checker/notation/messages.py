@@ -7,6 +7,7 @@ from inspect import get_annotations
 from typing import Any, ClassVar, dataclass_transform
 
 from dscheck.checker.notation.annotations import capture_local_names
+from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.values import CachedKey, format_value
 from dscheck.checker.notation.variables import Variable
 from dscheck.common.errors import ModelError
@@ -36,7 +37,8 @@ class Message(_Record, CachedKey):
         capture_local_names(cls)
         if anonymous is not None:
             cls._is_anonymous = anonymous
-        for name in sorted({"src", "dst", "_key"} & {*get_annotations(cls), *vars(cls)}):
+        if reserved := {"src", "dst", "_key"} & {*get_annotations(cls), *vars(cls)}:
+            name = min(reserved)
             raise ModelError(f"{cls.__name__}.{name}: `{name}` is reserved by Message; choose another name")
         for name, value in vars(cls).items():
             if isinstance(value, Variable):
@@ -57,9 +59,7 @@ class Message(_Record, CachedKey):
 
 def suggest_keywords(error: TypeError) -> None:
     """Add advice to Python's error for a message whose fields were passed by position."""
-    classes: list[type[Message]] = [Message]
-    for cls in classes:
-        classes += cls.__subclasses__()
+    for cls in with_subclasses([Message]):
         if str(error).startswith(f"{cls.__qualname__}.__init__() takes 1 positional argument"):
             error.args = (f"{error}; a message takes keywords, as in {cls.__name__}(field=value)",)
             return

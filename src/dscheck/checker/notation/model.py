@@ -11,12 +11,11 @@ from dscheck._compat.catalogue import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
-from dscheck.checker.notation.in_flight import InFlight
 from dscheck.checker.notation.inheritance import find_conflict, is_unrelated
 from dscheck.checker.notation.lost_marks import find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.network import NETWORK_KINDS, InFlight
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param, parameters_of, resolve_parameters
 from dscheck.checker.notation.pinned import Count, PinnedCounterexample

@@ -59,19 +59,11 @@ def _class_universe(cls: type, layout: Layout) -> tuple[Any, ...] | None:
     if issubclass(cls, Node):
         return tuple(layout.all(cls))
     if issubclass(cls, Flag):
-        return tuple(
-            cls(bits)
-            for bits in range(sum(flag.value for flag in cls) + 1)
-            if _is_flag_combination(cls, bits)
-        )
+        all_bits = sum(flag.value for flag in cls)
+        return tuple(cls(bits) for bits in range(all_bits + 1) if bits & all_bits == bits)
     if issubclass(cls, Enum):
         return tuple(cls)
     return {bool: (False, True), NoneType: (None,)}.get(cls)
-
-
-def _is_flag_combination(cls: type[Flag], bits: int) -> bool:
-    """Return whether every bit belongs to a flag of the class."""
-    return not bits & ~sum(flag.value for flag in cls)
 
 
 def _generic_universe(annotation: Any, layout: Layout) -> tuple[Any, ...] | None:

@@ -7,6 +7,7 @@ implementation (a tracked run, set-up, the test oracle) defines reads and writes
 from __future__ import annotations
 
 import re
+import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
@@ -15,16 +16,15 @@ from dis import opmap
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from dscheck.checker.notation.caches import reject_cached_caller
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.values import check_value, format_value
-from dscheck.common.errors import ControlFlow, ModelError
+from dscheck.common.errors import ControlFlow, HiddenState, ModelError
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.operations import Event
 
@@ -64,11 +64,9 @@ class Place:
 
     def __str__(self) -> str:
         """Format it as in traces: ``s1.term``, ``s1.next[s2]``, ``s1.votes has s2``."""
-        return (
-            _format_name(self, self.key)
-            if self.within is None
-            else f"{self.within} has {format_value(self.key)}"
-        )
+        if self.within is None:
+            return _format_name(self, self.key)
+        return f"{self.within} has {format_value(self.key)}"
 
     @property
     def variable(self) -> str:
@@ -272,3 +270,19 @@ def _explain_type_error(error: TypeError) -> None:
             "heapq needs a built-in list, and is given a variable of the model; write "
             "`heap = list(self.queue)`, call heapq on that, and assign `self.queue = heap`"
         ) from error
+
+
+def reject_cached_caller(cached: Mapping[int, str], subject: object) -> None:
+    """Raise HiddenState if a cached function is on the stack; `cached` describes them by code object id.
+
+    The search ends at the frame in `marks` that called the model's method.
+    """
+    frame: FrameType | None = sys._getframe(2)
+    while frame is not None and frame.f_globals.get("__name__") != "dscheck.checker.notation.marks":
+        if id(frame.f_code) in cached:
+            raise HiddenState(
+                f"{cached[id(frame.f_code)]} and uses {subject} in line {frame.f_lineno}, "
+                "so it would reuse one state's result in all other states; "
+                "write @property or a plain function, or pass it the values that it needs"
+            )
+        frame = frame.f_back

@@ -145,9 +145,8 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
 
     def _is_same_class(self, other: Any) -> bool:
         """Return whether `other` is also a list, or also a deque."""
-        return issubclass(
-            other.builtin_class if isinstance(other, TrackedSequence) else type(other), self.builtin_class
-        )
+        other_class = other.builtin_class if isinstance(other, TrackedSequence) else type(other)
+        return issubclass(other_class, self.builtin_class)
 
     # -- methods of the built-in class
 
@@ -251,11 +250,10 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
         if name != "remove" and require_run(self._place).has_copies:
             arguments = restore_nodes(arguments, self._place)
         call = self._make_call(name, arguments)
-        result = (
-            self._unwrap_result(call.evaluate(_EMPTY))
-            if name in _BLIND_METHODS
-            else self._observe(name, *arguments)
-        )
+        if name in _BLIND_METHODS:  # any content gives the same result, or the same error for bad arguments
+            result = self._unwrap_result(call.evaluate(_EMPTY))
+        else:
+            result = self._observe(name, *arguments)
         require_run(self._place).operate(self._place, call.identity, call.apply)
         return result
 
@@ -311,7 +309,8 @@ class TrackedDeque(TrackedSequence):
 
     def _mutate(self, name: str, *arguments: Any) -> Any:
         result = super()._mutate(name, *arguments)
-        self._change_count += name != "__setitem__"  # replacing an item keeps iterators valid
+        if name != "__setitem__":  # replacing an item keeps iterators valid
+            self._change_count += 1
         return result
 
 

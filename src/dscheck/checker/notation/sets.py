@@ -116,7 +116,10 @@ class BorrowedSet(BorrowedContainer):
         return element in self.container
 
     def put(self, _: Collection, element: Hashable, member: bool) -> None:
-        (self.container.add if member else self.container.discard)(element)
+        if member:
+            self.container.add(element)
+        else:
+            self.container.discard(element)
 
     def size(self, _: Collection) -> int:
         return len(self.container)
@@ -217,7 +220,8 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
     def clear(self) -> None:
         """Remove all members. Only an open set is observed for that."""
         universe = self._collection.universe
-        for element in in_order(self) if universe is None else universe:
+        candidates = in_order(self) if universe is None else universe
+        for element in candidates:
             self.discard(element)
 
     def update(self, *others: Iterable[Any]) -> None:

@@ -18,9 +18,9 @@ from dscheck.checker.notation.run import Collection, Disabled, Place, Run, runni
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.operations import Event
 
 N = TypeVar("N", bound=Node)
@@ -41,8 +41,9 @@ def set_up(model: Model) -> None:
     for run in _enumerate_runs(model, original_attributes, created, layout):
         run.check_same("nodes", list(layout.nodes), run.nodes)
         attributes = run.attributes(original_attributes)
-        for name in {**shared, **attributes} if starts else ():
-            run.check_same(name, shared.get(name), attributes.get(name))
+        if starts:  # there is an earlier run to compare with
+            for name in shared | attributes:
+                run.check_same(name, shared.get(name), attributes.get(name))
         shared = attributes
         start = InitialState(run.changes(), tuple(run.sent))
         changed = frozenset((place, values.key(value)) for place, value in start.values.items())
@@ -88,16 +89,18 @@ class SetupRun(Run):
         self._created = created  # shared by all runs, so that they reuse the same node objects
         self._position = 0
         self._script = script
-        self._picks: list[tuple[int, int]] = []  # (picked, number of options)
+        self._picks: list[int] = []
+        self._option_counts: list[int] = []
         self._written: dict[Place, Any] = {}
         self.sent: list[Message] = []
 
     def next_script(self) -> list[int] | None:
         """Return the choices of the next run, or None after the last."""
-        picks = list(self._picks)
-        while picks and picks[-1][0] + 1 == picks[-1][1]:
-            picks.pop()
-        return [picked for picked, _ in picks[:-1]] + [picks[-1][0] + 1] if picks else None
+        for position in reversed(range(len(self._picks))):
+            next_option = self._picks[position] + 1
+            if next_option < self._option_counts[position]:
+                return [*self._picks[:position], next_option]
+        return None
 
     def changes(self) -> dict[Place, Any]:
         """Return the values that differ from the declared initial values."""
@@ -196,7 +199,8 @@ class SetupRun(Run):
             raise Disabled
         position = len(self._picks)
         picked = self._script[position] if position < len(self._script) else 0
-        self._picks.append((picked, len(options)))
+        self._picks.append(picked)
+        self._option_counts.append(len(options))
         return options[picked]
 
     def send(self, message: Message) -> None:

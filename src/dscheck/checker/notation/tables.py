@@ -97,7 +97,7 @@ class _Values(ValuesView[Any]):
     def __iter__(self) -> Iterator[Any]:
         if type(self._mapping) is not TrackedTable:  # a deep copy
             return super().__iter__()
-        return self._mapping._iterate(False, is_starting_loop(sys._getframe(1)))
+        return self._mapping._iterate(has_key=False, is_loop=is_starting_loop(sys._getframe(1)))
 
     def __reversed__(self) -> Iterator[Any]:
         return (self._mapping[key] for key in reversed(self._mapping))
@@ -109,7 +109,7 @@ class _Items(ItemsView[Any, Any]):
     def __iter__(self) -> Iterator[Any]:
         if type(self._mapping) is not TrackedTable:  # a deep copy
             return super().__iter__()
-        return self._mapping._iterate(True, is_starting_loop(sys._getframe(1)))
+        return self._mapping._iterate(has_key=True, is_loop=is_starting_loop(sys._getframe(1)))
 
     def __reversed__(self) -> Iterator[Any]:
         return ((key, self._mapping[key]) for key in reversed(self._mapping))
@@ -204,7 +204,7 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
         return iter(self._owner.layout.keys(self._owner, self._variable))
 
     def __reversed__(self) -> Iterator[Any]:
-        return iter([*self][::-1])
+        return reversed(list(self))
 
     def keys(self) -> KeysView[Any]:
         return _Keys(self)

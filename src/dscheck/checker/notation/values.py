@@ -95,7 +95,8 @@ def _order_within_type(value: Any) -> Any:
     if isinstance(value, Enum) and not isinstance(value, Flag):
         return list(cls.__members__).index(value.name)
     if isinstance(value, float):
-        return value != value, 0.0 if value != value else value, repr(value)
+        is_nan = value != value
+        return is_nan, 0.0 if is_nan else value, repr(value)  # the repr separates 0.0 and -0.0
     if cls is tuple:
         return tuple(map(order, value))
     if cls is frozenset:
@@ -190,7 +191,8 @@ def _find_problem(value: Any, depth: int) -> str | None:
             f"a value is nested more than {MAX_DEPTH} levels deep; "
             "write one tuple, (*xs, x) rather than (xs, x), or several variables"
         )
-    for name, part in zip(repeat(""), value) if is_plain else inspect_type(cls).parts(value):
+    parts = zip(repeat(""), value) if is_plain else inspect_type(cls).parts(value)
+    for name, part in parts:
         if type(part) not in _ATOMS and (problem := _find_problem(part, depth - 1)):
             return f"{format_value(value)} has `{name}`, and {problem}" if name.startswith("_") else problem
     return None

@@ -9,12 +9,11 @@ from copy import copy
 from typing import Any, TypeVar, cast
 
 from dscheck.checker.notation import values
-from dscheck.checker.notation.caches import reject_cached_caller
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.members import list_members
-from dscheck.checker.notation.run import Place, current_run, require_run
+from dscheck.checker.notation.run import Place, current_run, reject_cached_caller, require_run
 from dscheck.checker.notation.sequences import (
     BorrowedSequence,
     TrackedDeque,

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.formula_building import build_formula, evaluate_condition
 from dscheck.checker.notation.formulas import Condition, Formula
-from dscheck.checker.notation.in_flight import InFlight
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import (
     COUNTED,

@@ -17,17 +17,17 @@ from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.introspection import ComparedByIdentity
 from dscheck.checker.notation.messages import format_route
-from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.network import NETWORK_KINDS
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.slot import Observation, State
 from dscheck.checker.rules.slot_table import Slots
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.rules.runs.slot_run import SlotRun
 

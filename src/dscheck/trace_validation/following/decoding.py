@@ -9,7 +9,7 @@ from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.network import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection
 from dscheck.checker.notation.values import format_value, order

@@ -30,9 +30,9 @@ from dscheck.trace_validation.semantics.network import Network
 from dscheck.trace_validation.semantics.state import Base, Cell, Cells
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.operations import Event
 
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from dscheck.checker.notation.network_kinds import NETWORK_KINDS
+from dscheck.checker.notation.network import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import key
 from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, find_difference, get_field

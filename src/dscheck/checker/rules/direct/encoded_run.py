@@ -22,8 +22,8 @@ from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.plain.state import PlainState
     from dscheck.checker.rules.encoding import Encoding

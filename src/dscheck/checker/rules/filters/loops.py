@@ -16,9 +16,9 @@ from dscheck.checker.rules.filters.operands import UNKNOWN, Scope, is_plain
 from dscheck.checker.rules.filters.source import find_condition, find_target_span, list_local_names
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.rules.networks import Network
     from dscheck.checker.rules.runs.slot_run import SlotRun
     from dscheck.checker.rules.slot_table import Slots

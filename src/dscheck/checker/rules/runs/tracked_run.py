@@ -18,9 +18,9 @@ from dscheck.checker.rules.slot import Observe, State
 from dscheck.common.errors import ControlFlow
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.in_flight import MessageFilter
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.rules.encoding import Encoding

@@ -8,7 +8,7 @@ from difflib import get_close_matches
 from inspect import isfunction
 from typing import Final
 
-from dscheck.checker.notation.formula_source import is_formula
+from dscheck.checker.notation.formula_building import is_formula
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.source import read_source
 from dscheck.checker.notation.variables import variables_of

@@ -1,17 +1,40 @@
-"""`Model.in_flight`: a read-only set view of the messages in the network."""
+"""The kinds of network, and `Model.in_flight`, a read-only set of the messages in the network.
+
+`explore` and `follow` store messages differently, but both take the rules of each kind from here.
+"""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
-from typing import Any
+from typing import Any, Final, NamedTuple
 
+from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.run import Run, is_starting_loop, require_run
 from dscheck.checker.notation.sets import ObservedSet
 from dscheck.checker.notation.values import check_value, format_value, key
 from dscheck.common.errors import ModelError
+
+
+class NetworkKind(NamedTuple):
+    """The rules of one value of `Model.network`."""
+
+    counts_copies: bool
+    """Whether sending a message that is in flight adds a copy, instead of changing nothing."""
+    is_ordered: bool
+    """Whether only the oldest message of each channel can be delivered, lost or duplicated."""
+    removes_delivered: bool
+    """Whether delivery or loss removes a message."""
+
+
+NETWORK_KINDS: Final = {
+    "set": NetworkKind(counts_copies=False, is_ordered=False, removes_delivered=True),
+    "bag": NetworkKind(counts_copies=True, is_ordered=False, removes_delivered=True),
+    "persistent": NetworkKind(counts_copies=False, is_ordered=False, removes_delivered=False),
+    "fifo": NetworkKind(counts_copies=True, is_ordered=True, removes_delivered=True),
+}
 
 
 @dataclass(frozen=True)
@@ -21,6 +44,7 @@ class MessageFilter:
     message_class: type[Message]
     fields: tuple[tuple[str, Any], ...] = field(default=(), compare=False)
     identity: Hashable = ()
+    """The key of `fields`. Filters are compared by it, because `==` takes 1 and True as equal."""
 
     def matches(self, message: Any) -> bool:
         return type(message) is self.message_class and all(
@@ -36,11 +60,6 @@ class InFlight(ObservedSet):
     )
 
     def __init__(self, message_class: type[Message], field_values: Mapping[str, Any]) -> None:
-        classes = [message_class]
-        for cls in classes:
-            classes += [
-                declared_field for declared_field in cls.__subclasses__() if declared_field not in classes
-            ]
         conditions = tuple(sorted(field_values.items()))
         self._description = ", ".join(
             [message_class.__name__, *(f"{name}={format_value(value)}" for name, value in conditions)]
@@ -53,9 +72,8 @@ class InFlight(ObservedSet):
                     f"{', '.join(field_names)}"
                 )
             check_value(value, repr(self))
-        self._filters = [
-            MessageFilter(declared_field, conditions, key(conditions)) for declared_field in classes
-        ]
+        classes = with_subclasses([message_class])
+        self._filters = [MessageFilter(cls, conditions, key(conditions)) for cls in classes]
 
     @property
     def _run(self) -> Run:
@@ -73,9 +91,8 @@ class InFlight(ObservedSet):
         if message._is_anonymous:
             message = replace(message, src=None)
         check_value(message, repr(self))
-        return any(message_filter.matches(message) for message_filter in self._filters) and run.is_in_flight(
-            message
-        )
+        is_selected = any(message_filter.matches(message) for message_filter in self._filters)
+        return is_selected and run.is_in_flight(message)
 
     def __iter__(self) -> Iterator[Message]:
         return self._messages(is_starting_loop(sys._getframe(1)))
