@@ -18,7 +18,8 @@ with pytest.MonkeyPatch.context() as patch:
 @pytest.mark.slow
 def test_mutants_are_found_and_their_model_passes() -> None:
     cases = list(section.list_cases("hanging_transaction", quick=False))
-    assert "HasNoTimeout" not in [case.implementation for case in cases]  # it changes only the fairness
+    # This mutant changes only the fairness.
+    assert "NoTransactionTimeout" not in [case.implementation for case in cases]
     with CommandLine() as dscheck:
         trials = section.run_cases(cases, dscheck, lambda _: None)
     assert [trial.outcome for trial in trials] == [Outcome.HOLDS, *[Outcome.FOUND] * 4]

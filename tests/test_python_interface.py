@@ -19,7 +19,7 @@ FRESH = [*STALE[:2], ("bob", "read", None, 2)]
 
 def test_result_is_truthy_only_if_it_holds() -> None:
     undecided = explore("raft", nodes=3, states=10)
-    wrong = [explore("lost_update:TakesEveryWrite"), verify(STALE), undecided]
+    wrong = [explore("lost_update:NoValidation"), verify(STALE), undecided]
     assert [result.verdict for result in wrong] == [Verdict.VIOLATED, Verdict.VIOLATED, Verdict.UNDECIDED]
     for result in wrong:
         assert not result

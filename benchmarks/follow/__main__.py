@@ -27,7 +27,7 @@ def _list_raft_events(entries: int) -> Iterator[dict[str, Any]]:
     for _ in range(entries):
         yield {"action": "client_request", "node": "s1"}
         yield {"action": "append_entries", "args": ["s1", "s2"]}
-        yield {"node": "s2", "receives": {"type": "Append", "src": "s1"}}
+        yield {"node": "s2", "receives": {"type": "AppendEntries", "src": "s1"}}
         yield {"node": "s1", "receives": {"type": "Ack"}}
         yield {"action": "advance_commit", "node": "s1"}
 

@@ -28,7 +28,7 @@ def test_describes_a_model() -> None:
 
 
 def test_mutant_defaults_to_the_parameters_that_expose_it() -> None:
-    mutant = ("explore", "split_brain", "--mutant", "TheQuorumDidNotGrow")
+    mutant = ("explore", "split_brain", "--mutant", "StaleQuorumSize")
     assert dscheck(*mutant).exit_code == 1
     assert dscheck(*mutant, "--servers", "3").exit_code == 0
 
@@ -47,10 +47,10 @@ def test_describes_a_model_in_a_file() -> None:
         (["caching", "old", "values"], "cache_aside", "InvalidatesFirst"),  # several words need no quotes
         (["Kafka"], "kafka_replication", None),
         (["the", "retries"], "payment_ledger", None),
-        (["tombstones"], "crdt_set", "HasNoTombstones"),
+        (["tombstones"], "crdt_set", "NoTombstones"),
         (["2PC"], "two_phase_commit", None),
         (["CDC"], "change_feed", None),
-        (["zombie"], "consumer_group", "ListensToZombies"),
+        (["zombie"], "consumer_group", "NoZombieFencing"),
     ],
 )
 def test_search_finds_models_by_keyword(query: list[str], model: str, mutant: str | None) -> None:

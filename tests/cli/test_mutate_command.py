@@ -125,7 +125,7 @@ def test_json_and_html_can_be_written_twice(door: Path, tmp_path: Path) -> None:
 
 
 def test_violated_original_is_shown() -> None:
-    result = dscheck("mutate", "lease_lock", "--mutant", "PromisesTooMuch")
+    result = dscheck("mutate", "lease_lock", "--mutant", "ClaimsMutualExclusion")
     assert result.exit_code == 1
     assert "mutate needs a model that holds" in result.stdout
     assert "  7  on_lease" in result.stdout

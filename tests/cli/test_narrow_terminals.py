@@ -49,7 +49,7 @@ def test_continuation_lines_are_indented(
         "models raft",
         "explore nothing",
         "explore raft --mutant Nobody",
-        "explore lease_lock --mutant PromisesTooMuch --coverage",
+        "explore lease_lock --mutant ClaimsMutualExclusion --coverage",
         "graph raft",
     ],
 )

@@ -29,7 +29,7 @@ def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> N
 
 def test_consistency_properties_can_be_selected() -> None:
     assert dscheck("explore", "single_copy_register", "--property", "atomic").exit_code == 0
-    assert dscheck("explore", "quorum_register", "--mutant", "ForgetsWhatItSaw").exit_code == 1
+    assert dscheck("explore", "quorum_register", "--mutant", "NoReaderCache").exit_code == 1
     other_property = dscheck("explore", "single_copy_register", "--servers", 2, "--property", "all_done")
     assert other_property.exit_code == 0
-    assert "in_order()" in dscheck("models", "quorum_register").output
+    assert "sequential_consistency()" in dscheck("models", "quorum_register").output

@@ -18,7 +18,7 @@ SEARCHES = """
 import json
 from differential.agreement import without_measurements
 from dscheck import explore
-from dscheck.models.registers.quorum_register import ForgetsWhatItSaw
+from dscheck.models.registers.quorum_register import NoReaderCache
 from dscheck.models.consensus.raft import ForgetsItsVote, Raft
 from dscheck.models.registers.single_copy_register import SingleCopyRegister
 from dscheck.models.commit.two_phase_commit import CommitsOnMajority, TwoPhaseCommit
@@ -31,7 +31,7 @@ for model, limits in [
     (Raft(), {"walks": 20, "seed": 7}),
     (ForgetsItsVote(), {}),
     (SingleCopyRegister(clients=3), {}),
-    (ForgetsWhatItSaw(), {}),
+    (NoReaderCache(), {}),
 ]:
     print(json.dumps(without_measurements(explore(model, workers=WORKERS, **limits))))
 """

@@ -8,7 +8,7 @@ import pytest
 
 from differential.agreement import without_measurements
 from dscheck import Model, Node, Verdict, action, always, bound, explore, param, require, var
-from dscheck.models.services.dns_failover import BeginsAnew
+from dscheck.models.services.dns_failover import RestartsTtl
 
 VALUES = 5
 
@@ -44,7 +44,8 @@ def test_a_step_is_taken_if_its_other_order_leaves_a_bound() -> None:
 
 
 def test_successors_keep_their_order_when_later_states_wait_for_python_too() -> None:
-    result = explore(BeginsAnew(), symmetry="off")  # its countdowns are blind updates, learned in most levels
+    # Its countdowns are blind updates, learned in most levels.
+    result = explore(RestartsTtl(), symmetry="off")
     assert result.trace is not None
     assert len(result.trace.steps) == len(result.levels) - 1
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from dscheck import Verdict, explore
-from dscheck.models.registers.abd_register import AbdRegister, ForgetsToWriteBack
+from dscheck.models.registers.abd_register import AbdRegister, NoWriteBack
 from monitor.peers import LinearizableRegister
 from oracle import search
 
@@ -31,12 +31,10 @@ def test_state_count_matches_stateright() -> None:
 
 
 def test_read_without_write_back_returns_new_then_old_value() -> None:
-    result = explore(ForgetsToWriteBack())
+    result = explore(NoWriteBack())
     assert result.finding is not None
     operations, possible = result.finding.reasons
     assert [operation for operation, _ in operations.values] == ["w1 write('A1')", "r1 read()", "r1 read()"]
     assert [text.split(",")[0] for _, text in operations.values] == ["pending since step 1", "'A1'", "None"]
     assert possible.condition == "possible states before step 16: 'A1' by w1's write('A1')"
-    assert explore(ForgetsToWriteBack(servers=2)).verdict is Verdict.HOLDS, (
-        "a majority of two is every server"
-    )
+    assert explore(NoWriteBack(servers=2)).verdict is Verdict.HOLDS, "a majority of two is every server"

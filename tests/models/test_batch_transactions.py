@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from dscheck import Verdict, explore
-from dscheck.models.transactions.batch_transactions import HasNoIds, SendsTheBatchAgain
+from dscheck.models.transactions.batch_transactions import NoIdempotencyKey, ResendsWholeBatch
 
 
 def test_retry_without_ids_is_safe_only_for_atomic_batches() -> None:
-    assert explore(SendsTheBatchAgain(whole=True, timeouts=0)).verdict is Verdict.HOLDS
-    assert explore(SendsTheBatchAgain(whole=False, timeouts=0)).verdict is Verdict.VIOLATED
+    assert explore(ResendsWholeBatch(whole=True, timeouts=0)).verdict is Verdict.HOLDS
+    assert explore(ResendsWholeBatch(whole=False, timeouts=0)).verdict is Verdict.VIOLATED
 
 
 def test_retry_without_ids_is_unsafe_after_a_timeout() -> None:
-    assert explore(HasNoIds(timeouts=0)).verdict is Verdict.HOLDS
-    assert explore(HasNoIds(timeouts=1, whole=True)).verdict is Verdict.VIOLATED
+    assert explore(NoIdempotencyKey(timeouts=0)).verdict is Verdict.HOLDS
+    assert explore(NoIdempotencyKey(timeouts=1, whole=True)).verdict is Verdict.VIOLATED

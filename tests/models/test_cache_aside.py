@@ -7,7 +7,13 @@ from math import comb
 import pytest
 
 from dscheck import Verdict, action, explore, invoke, linearizable, require, respond
-from dscheck.models.services.cache_aside import CacheAside, FillsWithoutLease, LosesAWriter, Reader, Writer
+from dscheck.models.services.cache_aside import (
+    CacheAside,
+    CrashBeforeInvalidation,
+    FillsWithoutLease,
+    Reader,
+    Writer,
+)
 from dscheck.specifications.register import Register
 
 
@@ -43,7 +49,7 @@ def test_fill_without_lease_caches_a_stale_value() -> None:
 
 
 def test_lost_writer_is_harmless_without_crashes() -> None:
-    assert explore(LosesAWriter(crashes=0)).verdict is Verdict.HOLDS
+    assert explore(CrashBeforeInvalidation(crashes=0)).verdict is Verdict.HOLDS
 
 
 class MonitoredCache(CacheAside):

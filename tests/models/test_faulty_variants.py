@@ -44,7 +44,7 @@ class NeverTimesOut(ServiceRegistry):
 
 
 class NeverRefreshesItsList(ServiceRegistry):
-    def ask(self, c: service_registry.Client) -> None:
+    def refresh_list(self, c: service_registry.Client) -> None:
         c.knows &= set(self.listed)
 
 

@@ -6,8 +6,8 @@ import pytest
 
 from dscheck import Verdict, explore
 from dscheck.models.messaging.kafka_replication import (
-    AsksOnlyOnce,
-    TakesBackTooSoon,
+    ChecksOnlyLatestEpoch,
+    EarlyIsrExpansion,
     TruncatesToTheHighWatermark,
 )
 
@@ -30,9 +30,9 @@ def test_restarted_follower_loses_data_when_elected_before_fetching() -> None:
 def test_single_epoch_query_survives_only_one_election() -> None:
     """KIP-279 concerns a second election before the logs agree."""
     assert explore(TruncatesToTheHighWatermark(brokers=2, epochs=2)).verdict is Verdict.VIOLATED
-    assert explore(AsksOnlyOnce(epochs=2)).verdict is Verdict.HOLDS
-    assert explore(AsksOnlyOnce(brokers=2, epochs=3)).verdict is Verdict.VIOLATED
+    assert explore(ChecksOnlyLatestEpoch(epochs=2)).verdict is Verdict.HOLDS
+    assert explore(ChecksOnlyLatestEpoch(brokers=2, epochs=3)).verdict is Verdict.VIOLATED
 
 
 def test_early_rejoin_is_harmless_with_two_brokers() -> None:
-    assert explore(TakesBackTooSoon(brokers=2)).verdict is Verdict.HOLDS
+    assert explore(EarlyIsrExpansion(brokers=2)).verdict is Verdict.HOLDS

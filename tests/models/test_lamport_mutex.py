@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Verdict, explore, param, require
-from dscheck.models.mutual_exclusion.lamport_mutex import LamportMutex, NobodyWinsTies, Process, TakesAnyOrder
+from dscheck.models.mutual_exclusion.lamport_mutex import BothLoseTies, LamportMutex, NonFifoChannels, Process
 
 
 class RepeatingMutex(LamportMutex):
@@ -14,12 +14,12 @@ class RepeatingMutex(LamportMutex):
     clocks: int = param(6, "highest clock", least=1)
     all_served = None
 
-    def ask(self, p: Process) -> None:
-        super().ask(p)
+    def request(self, p: Process) -> None:
+        super().request(p)
         p.asked = 0
 
-    def advance(self, p: Process, time: int) -> None:
-        super().advance(p, time)
+    def advance_clock(self, p: Process, time: int) -> None:
+        super().advance_clock(p, time)
         require(p.clock <= self.clocks)
 
 
@@ -31,18 +31,18 @@ def test_state_count_matches_tlc() -> None:
 
 
 @pytest.mark.sampled(2)
-@pytest.mark.parametrize("mutant", [m for m in LamportMutex.mutants if m is not NobodyWinsTies])
+@pytest.mark.parametrize("mutant", [m for m in LamportMutex.mutants if m is not BothLoseTies])
 def test_every_mutant_violates_mutual_exclusion(mutant: type[LamportMutex]) -> None:
     result = explore(mutant(), properties=["mutual_exclusion"])
     assert (result.verdict, result.finding and result.finding.name) == (Verdict.VIOLATED, "mutual_exclusion")
 
 
 def test_reply_overtakes_request_without_fifo_channels() -> None:
-    result = explore(TakesAnyOrder(turns=1))
+    result = explore(NonFifoChannels(turns=1))
     assert result.trace is not None
     assert [step.label for step in result.trace.steps] == [
-        "ask(p1)",
-        "ask(p2)",
+        "request(p1)",
+        "request(p2)",
         "on_request(p1) Request(time=1) p2->p1",
         "on_reply(p2) Reply() p1->p2",
         "enter(p2)",
@@ -50,5 +50,5 @@ def test_reply_overtakes_request_without_fifo_channels() -> None:
 
 
 def test_unbroken_tie_deadlocks() -> None:
-    result = explore(NobodyWinsTies(turns=1))
-    assert result.sentence().startswith("NobodyWinsTies deadlocks after 6 steps")
+    result = explore(BothLoseTies(turns=1))
+    assert result.sentence().startswith("BothLoseTies deadlocks after 6 steps")

@@ -6,12 +6,12 @@ import pytest
 
 from dscheck import Model, Verdict, explore, require
 from dscheck.models.services.lease_lock import (
+    ClaimsMutualExclusion,
     Client,
     FencesWritesOnly,
     IgnoresTokens,
     LeaseLock,
-    PromisesTooMuch,
-    UsesTokensAgain,
+    ReusesTokens,
     Value,
 )
 
@@ -52,8 +52,8 @@ def test_checking_the_lease_or_fencing_only_writes_still_loses_updates(model: ty
 def test_fencing_tokens_prevent_lost_updates() -> None:
     assert explore(LeaseLock(clients=3, leases=3, crashes=0)).verdict is Verdict.HOLDS
     assert explore(LeaseLock(crashes=2)).verdict is Verdict.HOLDS
-    assert explore(PromisesTooMuch(), properties=["no_lost_update"]).verdict is Verdict.HOLDS
+    assert explore(ClaimsMutualExclusion(), properties=["no_lost_update"]).verdict is Verdict.HOLDS
 
 
 def test_token_reuse_needs_a_crash() -> None:
-    assert explore(UsesTokensAgain(crashes=0)).verdict is Verdict.HOLDS
+    assert explore(ReusesTokens(crashes=0)).verdict is Verdict.HOLDS

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Verdict, explore
-from dscheck.models.services.load_levelling_queue import DoesWhatIsTooOld
+from dscheck.models.services.load_levelling_queue import NoLoadShedding
 
 
 @pytest.mark.parametrize(
@@ -16,4 +16,4 @@ from dscheck.models.services.load_levelling_queue import DoesWhatIsTooOld
 def test_metastable_failure_needs_both_retries_and_a_long_queue(
     params: dict[str, int], verdict: Verdict
 ) -> None:
-    assert explore(DoesWhatIsTooOld(**params)).verdict is verdict
+    assert explore(NoLoadShedding(**params)).verdict is verdict

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import ModelError, Verdict, explore
-from dscheck.models.transactions.lost_update import ChecksThenWrites, LostUpdate, TakesEveryWrite
+from dscheck.models.transactions.lost_update import ChecksThenWrites, LostUpdate, NoValidation
 
 
 @pytest.mark.parametrize("strategy", ["version", "value"])
@@ -48,7 +48,7 @@ def test_crash_of_the_lock_holder_deadlocks() -> None:
     assert result.finding.name == "deadlock"
 
 
-@pytest.mark.parametrize("mutant", [TakesEveryWrite, ChecksThenWrites])
+@pytest.mark.parametrize("mutant", [NoValidation, ChecksThenWrites])
 def test_single_client_loses_no_update(mutant: type[LostUpdate]) -> None:
     assert explore(mutant(clients=1)).verdict is Verdict.HOLDS
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Verdict, explore
-from dscheck.models.mutual_exclusion.peterson import PassesItsEquals, Peterson, SkipsTheFirstLevel
+from dscheck.models.mutual_exclusion.peterson import PassesSameLevel, Peterson, SkipsTheFirstLevel
 
 
 @pytest.mark.slow
@@ -17,7 +17,7 @@ def test_state_counts_match_beem() -> None:
     assert (result.verdict, result.states, result.transitions) == (Verdict.HOLDS, 1_119_560, 3_864_896)
 
 
-@pytest.mark.parametrize("mutant", [PassesItsEquals, SkipsTheFirstLevel])
+@pytest.mark.parametrize("mutant", [PassesSameLevel, SkipsTheFirstLevel])
 def test_missing_level_violates_mutual_exclusion(mutant: type[Peterson]) -> None:
     result = explore(mutant(nodes=3), properties=["mutual_exclusion"])
     assert (result.verdict, result.finding and result.finding.name) == (Verdict.VIOLATED, "mutual_exclusion")

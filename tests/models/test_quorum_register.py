@@ -5,16 +5,16 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Verdict, explore
-from dscheck.models.registers.quorum_register import PromisesTooMuch
+from dscheck.models.registers.quorum_register import ClaimsLinearizability
 
 
 @pytest.mark.slow
 def test_later_reader_may_see_the_older_value() -> None:
-    result = explore(PromisesTooMuch(), properties=["atomic"])
+    result = explore(ClaimsLinearizability(), properties=["atomic"])
     assert result.finding is not None
     operations, _ = result.finding.reasons
     first, second = [text for name, text in operations.values if name.startswith("r")]
     assert (first.split(",")[0], second.split(",")[0]) == ("'A1'", "None")
-    weaker = explore(PromisesTooMuch(), properties=["regular", "in_order"], depth=16)
+    weaker = explore(ClaimsLinearizability(), properties=["regular", "sequential_consistency"], depth=16)
     assert weaker.verdict is Verdict.HOLDS
-    assert explore(PromisesTooMuch(readers=1)).verdict is Verdict.HOLDS, "one reader never goes back"
+    assert explore(ClaimsLinearizability(readers=1)).verdict is Verdict.HOLDS, "one reader never goes back"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Verdict, explore
-from dscheck.models.consensus.raft import CommitsByCounting, ElectsStaleLeader, Figure8, ForgetsItsVote, Raft
+from dscheck.models.consensus.raft import CommitsEarlierTerm, ElectsStaleLeader, Figure8, ForgetsItsVote, Raft
 
 
 def test_holds_for_three_servers_up_to_depth_9() -> None:
@@ -52,7 +52,7 @@ def test_figure_8_scenario_is_safe() -> None:
 
 @pytest.mark.slow
 def test_figure_8_breaks_a_leader_that_commits_by_counting_replicas() -> None:
-    result = explore(CommitsByCounting(requests=1))
+    result = explore(CommitsEarlierTerm(requests=1))
     assert result.finding is not None
     assert result.trace is not None
     assert result.trace.steps[-1].label == "advance_commit(s1)"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck import action, explore, follow, require, volatile
-from dscheck.models.consensus.raft import Append, Entry, Raft, Server
+from dscheck.models.consensus.raft import AppendEntries, Entry, Raft, Server
 
 
 class DisklessServer(Server):
@@ -20,14 +20,14 @@ class StepsDownAndDropsItsVote(Raft):
     @action
     def check_quorum(self, s: Server) -> None:
         require(s.role == "leader")
-        self.follow(s)
+        self.become_follower(s)
         s.voted_for = None
 
 
 class FollowersReplicate(Raft):
     def append_entries(self, s: Server, to: Server) -> None:
         require(s is not to)
-        s.send(to, Append(term=s.term, prev=0, prev_term=0, entries=s.log[:1], commit=0))
+        s.send(to, AppendEntries(term=s.term, prev=0, prev_term=0, entries=s.log[:1], commit=0))
 
 
 def test_a_follower_that_sends_its_entries_is_caught() -> None:

@@ -16,5 +16,5 @@ def test_read_quorum_must_intersect_every_read_and_write_quorum(replicas: int) -
     for writes, reads in product(range(1, replicas + 1), repeat=2):
         model = ReadRepair(replicas=replicas, write_quorum=writes, read_quorum=reads)
         overlap = writes + reads > replicas and reads + reads > replicas
-        verdict = explore(model, properties=["like_one_copy"]).verdict
+        verdict = explore(model, properties=["linearizability"]).verdict
         assert verdict is (Verdict.HOLDS if overlap else Verdict.VIOLATED), (writes, reads)

@@ -23,10 +23,10 @@ class Counted(RingElection):
     def begin(self, p: Process) -> None:
         require(all(q.state == "eager" for q in self.ring))
         for q in self.ring:
-            self.stand(q)
+            self.become_candidate(q)
 
-    def pass_on(self, p: Process, m: Candidate | Elected) -> None:
-        super().pass_on(p, m)
+    def send_to_next(self, p: Process, m: Candidate | Elected) -> None:
+        super().send_to_next(p, m)
         self.sent += isinstance(m, Candidate)
 
 
@@ -64,7 +64,7 @@ class MerzRing(Model):
             m.begins = choose((False, True))
             m.state = "candidate" if m.begins else "lost"
 
-    def pass_on(self, m: Member, number: int) -> None:
+    def send_to_next(self, m: Member, number: int) -> None:
         m.send(self.ring[(self.ring.index(m) + 1) % 3], Id(id=number))
 
     @action
@@ -72,7 +72,7 @@ class MerzRing(Model):
         require(not m.is_ready)
         m.is_ready = True
         if m.begins:
-            self.pass_on(m, self.ring.index(m))
+            self.send_to_next(m, self.ring.index(m))
 
     @receive
     def on_id(self, m: Member, received: Id) -> None:
@@ -80,7 +80,7 @@ class MerzRing(Model):
         own = self.ring.index(m)
         if m.state == "lost" or received.id < own:
             m.state = "lost"
-            self.pass_on(m, received.id)
+            self.send_to_next(m, received.id)
         elif received.id == own:
             m.state = "won"
 

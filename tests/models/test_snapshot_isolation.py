@@ -9,14 +9,14 @@ import pytest
 
 from dscheck import Verdict, always, explore, param, require
 from dscheck.models.transactions.snapshot_isolation import (
+    ClaimsSerializability,
     Key,
-    PromisesTooMuch,
     SnapshotIsolation,
     Transaction,
 )
 
 
-class ValidatesReads(PromisesTooMuch):
+class ValidatesReads(ClaimsSerializability):
     """A writing transaction commits only if none of its reads has been overwritten."""
 
     write_skew = None
@@ -31,7 +31,7 @@ def test_validating_reads_gives_serializability() -> None:
     assert explore(ValidatesReads()).verdict is Verdict.HOLDS
 
 
-class OneKey(PromisesTooMuch):
+class OneKey(ClaimsSerializability):
     """Write skew needs two keys: with one, the write conflict is detected."""
 
     write_skew = None
@@ -45,7 +45,7 @@ def test_one_key_alone_is_serializable(transactions: int, states: int) -> None:
 
 
 def test_finds_write_skew() -> None:
-    result = explore(PromisesTooMuch())
+    result = explore(ClaimsSerializability())
     assert result.trace is not None
     assert [step.label for step in result.trace.steps] == [
         "begin(t1)",
@@ -60,7 +60,7 @@ def test_finds_write_skew() -> None:
     assert ("write_skew", 8) in [(goal.name, goal.depth) for goal in explore(SnapshotIsolation()).goals]
 
 
-class WithReadOnlyTransaction(PromisesTooMuch):
+class WithReadOnlyTransaction(ClaimsSerializability):
     """The third transaction only reads. The property claims that it cannot break serializability."""
 
     transactions: int = param(3, "transactions", least=3, most=3)

@@ -30,12 +30,12 @@ class PollsTheCoordinator(tpc.ThreePhaseCommit):
 
 
 class KeepsItsTerm(membership.RaftMembership):
-    def follow(self, s: membership.Server, term: int) -> None:
-        super().follow(s, s.term if s.leads or s.log[-1].term == 1 else term)
+    def become_follower(self, s: membership.Server, term: int) -> None:
+        super().become_follower(s, s.term if s.leads or s.log[-1].term == 1 else term)
 
 
 class CommitsUnstored(membership.RaftMembership):
-    def is_stored(self, s: membership.Server) -> bool:
+    def is_replicated(self, s: membership.Server) -> bool:
         return True
 
 
@@ -58,4 +58,4 @@ def test_a_property_catches_the_bug(model: type[Model], name: str) -> None:
 
 def test_commit_wait_gives_strictly_increasing_timestamps() -> None:
     assert explore(truetime_commit_wait.TruetimeCommitWait(uncertainty=0))
-    assert explore(truetime_commit_wait.StopsWaitingAtItsTimestamp(uncertainty=0)).verdict is Verdict.VIOLATED
+    assert explore(truetime_commit_wait.CommitWaitOffByOne(uncertainty=0)).verdict is Verdict.VIOLATED

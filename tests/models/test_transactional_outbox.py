@@ -6,8 +6,8 @@ import pytest
 
 from dscheck import Model, Verdict, explore
 from dscheck.models.services.transactional_outbox import (
-    ActsOnEveryMessage,
     MarksThenPublishes,
+    NoDeduplication,
     PublishesThenWrites,
     TransactionalOutbox,
     WritesThenPublishes,
@@ -50,7 +50,7 @@ def test_a_crash_between_two_writes_loses_an_event() -> None:
 
 def test_a_crash_between_publishing_and_marking_repeats_an_event() -> None:
     delivery = "on_placed(c1) Placed(order=1) service1->c1"
-    assert list_trace_labels(ActsOnEveryMessage(repeats=0)) == [
+    assert list_trace_labels(NoDeduplication(repeats=0)) == [
         "place(service1, 1)",
         "publish(service1, 1)",
         "crash(service1)",
@@ -60,7 +60,7 @@ def test_a_crash_between_publishing_and_marking_repeats_an_event() -> None:
     ]
 
 
-@pytest.mark.parametrize("model", [WritesThenPublishes, MarksThenPublishes, ActsOnEveryMessage])
+@pytest.mark.parametrize("model", [WritesThenPublishes, MarksThenPublishes, NoDeduplication])
 def test_mutants_hold_without_faults(model: type[Model]) -> None:
     assert explore(model(crashes=0, repeats=0)).verdict is Verdict.HOLDS
 

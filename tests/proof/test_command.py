@@ -18,7 +18,7 @@ def test_a_proof_exits_with_0() -> None:
 
 
 def test_a_mutant_exits_with_1() -> None:
-    done = dscheck("prove", "peterson", "--mutant", "PassesItsEquals")
+    done = dscheck("prove", "peterson", "--mutant", "PassesSameLevel")
     assert done.exit_code == 1
     assert "violates" in done.output
 
@@ -40,7 +40,7 @@ def test_invalid_arguments_are_refused() -> None:
 
 def test_lemmas_are_listed_and_explored_on_demand() -> None:
     assert "  lemmas\n    decision_is_final(tm, rm)" in dscheck("models", "two_phase_commit").output
-    assert dscheck("explore", "two_phase_commit", "--property", "word_is_kept").exit_code == 0
+    assert dscheck("explore", "two_phase_commit", "--property", "stays_prepared").exit_code == 0
 
 
 ANNOUNCES = """

@@ -9,9 +9,9 @@ import pytest
 from dscheck import Model, explore, retrace
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.models.consensus.raft import ForgetsItsVote, VotesTwice
-from dscheck.models.registers.abd_register import StoresAtOne
+from dscheck.models.registers.abd_register import WriteQuorumOfOne
 from dscheck.models.services.lease_lock import IgnoresTokens
-from dscheck.models.services.transactional_outbox import ActsOnEveryMessage
+from dscheck.models.services.transactional_outbox import NoDeduplication
 from ladder_models import Stuck
 from sampling import subsample
 
@@ -22,8 +22,8 @@ WALKS: list[tuple[Model, dict[str, Any]]] = [
     (VotesTwice(), {"walks": 5_000, "length": 40}),
     (ForgetsItsVote(), {"walks": 5_000, "length": 60}),
     (IgnoresTokens(), {"walks": 5_000, "length": 60}),
-    (ActsOnEveryMessage(), {"walks": 5_000, "length": 40}),
-    (StoresAtOne(), {"walks": 5_000, "length": 60}),
+    (NoDeduplication(), {"walks": 5_000, "length": 40}),
+    (WriteQuorumOfOne(), {"walks": 5_000, "length": 60}),
 ]
 
 

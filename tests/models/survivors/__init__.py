@@ -26,7 +26,7 @@ Each folder of the catalogue has one TOML file here, such as `services.toml`:
 
 A mutant's key is its class and method, and the description of the change. Line numbers, comments and
 formatting are no part of it; a second equal description in one method ends in " (2)". In a key, `*` matches
-any text: "Raft.follow: *". Each size is complete by itself, with the model's defaults for what it omits. It
+any text: "Raft.timeout: *". Each size is complete by itself, with the model's defaults for what it omits. It
 may also have the options `depth`, `states` (the limit for each mutant) and `deadlock`. A search that `depth`
 cuts leaves every mutant undecided that it does not catch, so use `depth` under `retry`. The model must hold
 at every size. An undecided mutant, such as one without a bound, needs a reason too. Under `retry`,

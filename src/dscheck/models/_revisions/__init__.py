@@ -25,7 +25,7 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
     "cursor_pagination": (Change(advisory="finishes"),),
     "dual_write": (Change(advisory="logged_once"),),
     "dynamo_transactions": (Change(advisory="in_timestamp_order ledger_is_final reads_a_write"),),
-    "gossip_membership": (Change(advisory="incarnations_are_own"),),
+    "gossip_membership": (Change(advisory="only_owner_increments"),),
     "hanging_transaction": (Change(advisory="commits_after_a_marker"),),
     "idempotent_receiver": (
         Change(
@@ -58,12 +58,12 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
         Change(
             required="state_machine_safety members_are_distinct election_safety",
             advisory="adds_a_server",
-            correction="nothing_lost covers the leader of the commit's own term",
+            correction="leader_completeness covers the leader of the commit's own term",
             undone_by="raft_membership_1",
         ),
     ),
     "raft_prevote": (
-        Change(required="election_restriction", advisory="only_leaders_write replicates stands_in_vain"),
+        Change(required="election_restriction", advisory="only_leaders_write replicates election_fails"),
     ),
     "read_replica_cache": (Change(required="nothing_invented"),),
     "ring_election": (Change(advisory="terminates"),),
@@ -94,13 +94,13 @@ CHANGES: Final[Mapping[str, tuple[Change, ...]]] = {
     "url_frontier": (Change(advisory="stored_once"),),
     "viewstamped_replication": (
         Change(
-            advisory="normal_in_its_view append_only commits_without follows_a_new_view recovers",
+            advisory="normal_in_its_view append_only commits_without_a_replica follows_a_new_view recovers",
             correction="nothing_lost covers backups, and the view of the commit",
             undone_by="viewstamped_replication_1",
         ),
     ),
     "webhook_delivery": (Change(advisory="all_acknowledged"),),
-    "work_queue": (Change(advisory="gets_its_tries settled_is_final"),),
+    "work_queue": (Change(advisory="respects_delivery_limit settled_is_final"),),
     "write_through": (Change(required="writes_through", advisory="loads_after_a_miss"),),
     "xa_recovery": (Change(required="outcome_is_final", advisory="log_is_truncated"),),
 }

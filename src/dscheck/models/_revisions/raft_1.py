@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dscheck import Node, durable, each, require
 from dscheck.checker.notation.members import ABSENT
-from dscheck.models.consensus._raft_parts import Ack, Append, Log, Server
+from dscheck.models.consensus._raft_parts import Ack, AppendEntries, Log, Server
 from dscheck.models.consensus.raft import Raft
 
 
@@ -30,7 +30,7 @@ class Raft1(Raft):
         s.role, s.votes = "leader", set()
         s.next, s.match = each(len(s.log) + 1), each(0)
 
-    def follow(self, s: Server) -> None:
+    def become_follower(self, s: Server) -> None:
         s.role, s.votes = "follower", set()
         s.next, s.match = each(1), each(0)
 
@@ -39,11 +39,11 @@ class Raft1(Raft):
             s.overwrote = True
         s.log = log
 
-    def on_append(self, s: Server, m: Append) -> None:
-        self.observe(s, m.term)
+    def on_append(self, s: Server, m: AppendEntries) -> None:
+        self.step_down_if_newer(s, m.term)
         if m.term == s.term and s.role == "candidate":
-            self.follow(s)
-        if m.term < s.term or not self.fits(s, m):
+            self.become_follower(s)
+        if m.term < s.term or not self.log_matches(s, m):
             s.reply(m, Ack(term=s.term, match=None))
             return
         match = m.prev + len(m.entries)

@@ -1,4 +1,4 @@
-"""Revision 1 of `raft_membership`: `nothing_lost` covers only leaders of later terms."""
+"""Revision 1 of `raft_membership`: `leader_completeness` covers only leaders of later terms."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dscheck.models.consensus.raft_membership import RaftMembership, Server
 
 
 class RaftMembership1(RaftMembership):
-    def nothing_lost(self, s: Server) -> bool:
+    def leader_completeness(self, s: Server) -> bool:
         is_later = s.leads and s.term > self.committed[-1].term
         return not is_later or s.log[: len(self.committed)] == self.committed
 

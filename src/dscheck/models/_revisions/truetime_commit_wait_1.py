@@ -5,7 +5,7 @@ from __future__ import annotations
 from dscheck.models.transactions.truetime_commit_wait import (
     Transaction,
     TruetimeCommitWait,
-    WaitsByItsOwnClock,
+    WaitsOnLocalClock,
 )
 
 
@@ -17,13 +17,13 @@ class TruetimeCommitWait1(TruetimeCommitWait):
     def is_past(self, t: Transaction, time: int) -> bool:
         return self.earliest(t) >= time
 
-    def in_order(self, t: Transaction, old: Transaction) -> bool:
+    def external_consistency(self, t: Transaction, old: Transaction) -> bool:
         return old not in t.before or old.time <= t.time
 
 
-class WaitsByItsOwnClock1(WaitsByItsOwnClock):
+class WaitsOnLocalClock1(WaitsOnLocalClock):
     def is_past(self, t: Transaction, time: int) -> bool:
         return self.clock(t) >= time
 
 
-MIXINS = (TruetimeCommitWait1, WaitsByItsOwnClock1)
+MIXINS = (TruetimeCommitWait1, WaitsOnLocalClock1)

@@ -152,24 +152,26 @@ class PaxosCommit(CommitProtocol):
         """With a quorum of promises, propose the value of their highest vote, or else to abort."""
         require((m.rm, m.ballot) not in leader.proposed)
         quorum = choose(self.quorums())
-        votes = [vote for a in quorum if (vote := self.told(a, m.rm, m.ballot))]
+        votes = [vote for a in quorum if (vote := self.promise_from(a, m.rm, m.ballot))]
         require(m.src in quorum and len(votes) == len(quorum))
         leader.proposed.add((m.rm, Ballot(m.ballot)))
         for a in self.voters:
-            leader.send(a, Propose(rm=m.rm, ballot=m.ballot, fate=self.latest(votes) or "aborted"))
+            leader.send(
+                a, Propose(rm=m.rm, ballot=m.ballot, fate=self.highest_vote_value(votes) or "aborted")
+            )
 
     def quorums(self) -> Iterable[tuple[Acceptor, ...]]:
         """Return the minimal majorities."""
         return combinations(self.voters, self.acceptors // 2 + 1)
 
-    def told(self, a: Acceptor, rm: RM, ballot: int) -> Vote | None:
+    def promise_from(self, a: Acceptor, rm: RM, ballot: int) -> Vote | None:
         """Return the vote in an acceptor's promise; None if it has not promised."""
         fates: tuple[Fate, ...] = ("prepared", "aborted")
         possible = (NO_VOTE, *(Vote(b, fate) for b in range(ballot) for fate in fates))
         promises = (Promise(rm=rm, ballot=ballot, last=vote, src=a, dst=self.leader) for vote in possible)
         return next((m.last for m in promises if m in self.in_flight(Promise)), None)
 
-    def latest(self, votes: list[Vote]) -> Fate | None:
+    def highest_vote_value(self, votes: list[Vote]) -> Fate | None:
         return max(votes).fate
 
     @receive
@@ -185,9 +187,9 @@ class PaxosCommit(CommitProtocol):
 
     def is_chosen_in(self, ballot: int, rm: RM, fate: Fate) -> bool:
         votes = (Accepted(rm=rm, ballot=ballot, fate=fate, src=a, dst=self.leader) for a in self.voters)
-        return self.is_enough([m.src for m in votes if m in self.in_flight(Accepted)])
+        return self.is_quorum([m.src for m in votes if m in self.in_flight(Accepted)])
 
-    def is_enough(self, voters: list[Acceptor]) -> bool:
+    def is_quorum(self, voters: list[Acceptor]) -> bool:
         return self.is_majority(voters, Acceptor)
 
     @sometimes
@@ -206,7 +208,7 @@ class PaxosCommit(CommitProtocol):
 class IgnoresEarlierVotes(PaxosCommit):
     """A new leader ignores the votes in the promises, and proposes to abort."""
 
-    def latest(self, votes: list[Vote]) -> Fate | None:
+    def highest_vote_value(self, votes: list[Vote]) -> Fate | None:
         return None
 
 
@@ -214,7 +216,7 @@ class IgnoresEarlierVotes(PaxosCommit):
 class DecidesOnOneVote(PaxosCommit):
     """A leader treats a value as chosen after a single vote."""
 
-    def is_enough(self, voters: list[Acceptor]) -> bool:
+    def is_quorum(self, voters: list[Acceptor]) -> bool:
         return len(voters) > 0
 
 

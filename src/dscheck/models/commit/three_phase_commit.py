@@ -58,7 +58,7 @@ class ThreePhaseCommit(Model):
         [self.coordinator] = self.make(Coordinator, 1, "coordinator")
         self.make(Participant, self.participants, "p")
 
-    def heard(self, p: Participant) -> list[Participant]:
+    def operational(self, p: Participant) -> list[Participant]:
         """Return the participants that are operational, according to the failure detector of `p`."""
         return [other for other in self.all(Participant) if other.up]
 
@@ -71,7 +71,7 @@ class ThreePhaseCommit(Model):
     def pre_commit(self, p: Participant) -> None:
         """Pre-commit on the coordinator's order, or in the termination protocol because another one has."""
         require(p.state == "prepared")
-        require(self.all_prepared() or any(other.may_commit for other in self.heard(p)))
+        require(self.all_prepared() or any(other.may_commit for other in self.operational(p)))
         p.state = "pre-committed"
 
     def all_prepared(self) -> bool:
@@ -81,17 +81,17 @@ class ThreePhaseCommit(Model):
 
     @action
     def commit(self, p: Participant) -> None:
-        require(p.state == "pre-committed" and self.are_ready(p))
+        require(p.state == "pre-committed" and self.all_pre_committed(p))
         p.state = "committed"
 
-    def are_ready(self, p: Participant) -> bool:
-        return all(other.may_commit for other in self.heard(p))
+    def all_pre_committed(self, p: Participant) -> bool:
+        return all(other.may_commit for other in self.operational(p))
 
     @action
     def abort(self, p: Participant) -> None:
         """Abort for any reason, unless an operational participant has pre-committed."""
         require(p.state in ("working", "prepared"))
-        require(not any(other.may_commit for other in self.heard(p)))
+        require(not any(other.may_commit for other in self.operational(p)))
         p.state = "aborted"
 
     # -- properties
@@ -108,11 +108,11 @@ class ThreePhaseCommit(Model):
 
     @eventually_always
     def non_blocking(self, p: Participant) -> bool:
-        """Every operational participant decides. Unlike `nobody_waits`, this catches endless polling."""
-        return self.nobody_waits(p)
+        """Every operational participant decides. Unlike `all_decided`, this catches endless polling."""
+        return self.all_decided(p)
 
     @ends
-    def nobody_waits(self, p: Participant) -> bool:
+    def all_decided(self, p: Participant) -> bool:
         """In a terminal state, every operational participant has decided."""
         return not p.up or p.state in ("committed", "aborted")
 
@@ -125,7 +125,7 @@ class ThreePhaseCommit(Model):
 
 
 @mutant(of=ThreePhaseCommit, breaks="consistent", steps=6, params={"participants": 2})
-class SplitsInTwo(ThreePhaseCommit):
+class NetworkPartition(ThreePhaseCommit):
     """A network partition isolates one participant: each side suspects the other, and decides alone."""
 
     cut_off: set[Participant] = var(set())
@@ -139,20 +139,20 @@ class SplitsInTwo(ThreePhaseCommit):
         require(p not in self.cut_off)
         super().pre_commit(p)
 
-    def heard(self, p: Participant) -> list[Participant]:
-        return [other for other in super().heard(p) if (other in self.cut_off) == (p in self.cut_off)]
+    def operational(self, p: Participant) -> list[Participant]:
+        return [other for other in super().operational(p) if (other in self.cut_off) == (p in self.cut_off)]
 
 
 @mutant(of=ThreePhaseCommit, breaks="consistent", steps=6, params={"participants": 2})
-class SkipsAPhase(ThreePhaseCommit):
+class NoPreCommitWait(ThreePhaseCommit):
     """A pre-committed participant commits at once, as in 2PC. It crashes, and the others abort."""
 
-    def are_ready(self, p: Participant) -> bool:
+    def all_pre_committed(self, p: Participant) -> bool:
         return True
 
 
 @mutant(of=ThreePhaseCommit, breaks="deadlock", steps=3, params={"participants": 2})
-class WaitsForTheCoordinator(ThreePhaseCommit):
+class NoTerminationProtocol(ThreePhaseCommit):
     """There is no termination protocol: prepared participants block when the coordinator crashes."""
 
     def abort(self, p: Participant) -> None:

@@ -194,17 +194,17 @@ class TwoPhaseCommit(CommitProtocol):
         return rm.state != "committed" or tm.state == "committed"
 
     @lemma
-    def word_is_kept(self, tm: TM, rm: RM) -> bool:
+    def stays_prepared(self, tm: TM, rm: RM) -> bool:
         """A resource manager that has sent Prepared stays prepared until it receives the decision."""
         said = Prepared(src=rm, dst=tm) in self.in_flight(Prepared)
         return not said or rm.state == "prepared" or rm.state == tm.state
 
     @lemma
-    def heard_is_said(self, tm: TM, rm: RM) -> bool:
+    def counted_votes_were_sent(self, tm: TM, rm: RM) -> bool:
         return rm not in tm.prepared or Prepared(src=rm, dst=tm) in self.in_flight(Prepared)
 
     @lemma
-    def commits_with_all(self, tm: TM, rm: RM) -> bool:
+    def commit_is_unanimous(self, tm: TM, rm: RM) -> bool:
         return tm.state != "committed" or rm in tm.prepared
 
 

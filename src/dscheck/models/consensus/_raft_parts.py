@@ -27,7 +27,7 @@ class Vote(Message):
     granted: bool
 
 
-class Append(Message):
+class AppendEntries(Message):
     """The AppendEntries request."""
 
     term: int

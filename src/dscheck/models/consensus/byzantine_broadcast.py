@@ -67,21 +67,24 @@ class ByzantineBroadcast(Model):
     @action
     def echo(self, p: Process, v: Value) -> None:
         require(v == self.sent)
-        self.repeat(p, v)
+        self.send_echo(p, v)
 
-    def repeat(self, p: Process, v: Value) -> None:
+    def send_echo(self, p: Process, v: Value) -> None:
         require(p.echoed is None)
         p.echoed = v
         self.echoes[v].add(p)
 
     @action
-    def vouch(self, p: Process, v: Value) -> None:
+    def ready(self, p: Process, v: Value) -> None:
         """Send READY."""
-        self.support(p, v, lies=0)
+        self.send_ready(p, v, lies=0)
 
-    def support(self, p: Process, v: Value, lies: int) -> None:
+    def send_ready(self, p: Process, v: Value, lies: int) -> None:
         require(p.vouched is None)
-        require(self.is_common(len(self.echoes[v]) + lies) or self.is_credible(len(self.vouchers[v]) + lies))
+        require(
+            self.is_echo_quorum(len(self.echoes[v]) + lies)
+            or self.is_amplification_quorum(len(self.vouchers[v]) + lies)
+        )
         p.vouched = v
         self.vouchers[v].add(p)
 
@@ -90,18 +93,18 @@ class ByzantineBroadcast(Model):
         self.accept(p, v, lies=0)
 
     def accept(self, p: Process, v: Value, lies: int) -> None:
-        require(p.delivered is None and self.is_certain(len(self.vouchers[v]) + lies))
+        require(p.delivered is None and self.is_delivery_quorum(len(self.vouchers[v]) + lies))
         p.delivered = v
 
-    def is_common(self, echoes: int) -> bool:
+    def is_echo_quorum(self, echoes: int) -> bool:
         """Test for an ECHO quorum. Any two of them share a correct process."""
         return 2 * echoes > self.processes + self.traitors
 
-    def is_credible(self, vouchers: int) -> bool:
+    def is_amplification_quorum(self, vouchers: int) -> bool:
         """Test for t + 1 READYs, at least one of which is from a correct process."""
         return vouchers > self.traitors
 
-    def is_certain(self, vouchers: int) -> bool:
+    def is_delivery_quorum(self, vouchers: int) -> bool:
         """Test for 2t + 1 READYs, so that every correct process will get t + 1."""
         return vouchers > 2 * self.traitors
 
@@ -110,11 +113,11 @@ class ByzantineBroadcast(Model):
     @action(fair=False)
     def echo_a_traitor(self, p: Process, v: Value) -> None:
         require(self.sent is None)
-        self.repeat(p, v)
+        self.send_echo(p, v)
 
     @action(fair=False)
-    def vouch_with_traitors(self, p: Process, v: Value) -> None:
-        self.support(p, v, lies=self.traitors)
+    def ready_with_traitors(self, p: Process, v: Value) -> None:
+        self.send_ready(p, v, lies=self.traitors)
 
     @action(fair=False)
     def deliver_with_traitors(self, p: Process, v: Value) -> None:
@@ -143,7 +146,9 @@ class ByzantineBroadcast(Model):
     @sometimes
     def traitors_take_effect(self, p: Process, v: Value) -> bool:
         """A faulty sender's value is delivered, although correct processes alone reach neither quorum."""
-        has_quorum = self.is_common(len(self.echoes[v])) or self.is_certain(len(self.vouchers[v]))
+        has_quorum = self.is_echo_quorum(len(self.echoes[v])) or self.is_delivery_quorum(
+            len(self.vouchers[v])
+        )
         return self.sent is None and p.delivered == v and not has_quorum
 
 
@@ -158,43 +163,43 @@ class TooFewProcesses(ByzantineBroadcast):
 
 
 @mutant(of=ByzantineBroadcast, breaks="agreement", steps=6, params={"processes": 3})
-class WaitsForNobody(ByzantineBroadcast):
+class QuorumsOfTwo(ByzantineBroadcast):
     """With n = 3t, quorums shrink to two. The faulty process forms one with each correct process."""
 
-    def is_common(self, echoes: int) -> bool:
+    def is_echo_quorum(self, echoes: int) -> bool:
         return echoes >= 2
 
-    def is_certain(self, vouchers: int) -> bool:
+    def is_delivery_quorum(self, vouchers: int) -> bool:
         return vouchers >= 2
 
 
 @mutant(of=ByzantineBroadcast, breaks="totality", steps=6)
-class HalfIsCommon(ByzantineBroadcast):
+class SmallEchoQuorum(ByzantineBroadcast):
     """The ECHO quorum is only n / 2, so correct processes send READY for different values."""
 
-    def is_common(self, echoes: int) -> bool:
+    def is_echo_quorum(self, echoes: int) -> bool:
         return 2 * echoes >= self.processes
 
 
 @mutant(of=ByzantineBroadcast, breaks="validity", steps=6)
-class FollowsTraitors(ByzantineBroadcast):
+class SmallAmplificationQuorum(ByzantineBroadcast):
     """t READYs are amplified, although all of them may be from faulty processes."""
 
-    def is_credible(self, vouchers: int) -> bool:
+    def is_amplification_quorum(self, vouchers: int) -> bool:
         return vouchers >= self.traitors
 
 
 @mutant(of=ByzantineBroadcast, breaks="totality", steps=5)
-class FollowsNobody(ByzantineBroadcast):
+class NoAmplification(ByzantineBroadcast):
     """There is no READY amplification, so a process with too few ECHOs never delivers."""
 
-    def is_credible(self, vouchers: int) -> bool:
+    def is_amplification_quorum(self, vouchers: int) -> bool:
         return False
 
 
 @mutant(of=ByzantineBroadcast, breaks="totality", steps=4)
-class DeliversTooSoon(ByzantineBroadcast):
+class SmallDeliveryQuorum(ByzantineBroadcast):
     """A process delivers after 2t READYs, which may be too few for the others to follow."""
 
-    def is_certain(self, vouchers: int) -> bool:
+    def is_delivery_quorum(self, vouchers: int) -> bool:
         return vouchers >= 2 * self.traitors

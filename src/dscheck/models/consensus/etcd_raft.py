@@ -66,14 +66,14 @@ class EtcdRaft(Model):
             s.term, s.vote = term, None
         s.role, s.votes = "follower", frozenset()
 
-    def is_current(self, s: Server, m: RaftMessage) -> bool:
+    def check_term(self, s: Server, m: RaftMessage) -> bool:
         """Adopt a newer term, and return whether the message is of the current one."""
         if m.term > s.term:
             self.become_follower(s, m.term)
         return m.term == s.term
 
     def is_from_leader(self, s: Server, m: RaftMessage) -> bool:
-        if not self.is_current(s, m) or s.role == "leader":
+        if not self.check_term(s, m) or s.role == "leader":
             return False
         if s.role == "candidate":
             self.become_follower(s, m.term)
@@ -110,7 +110,7 @@ class EtcdRaft(Model):
         is_newer = m.term > s.term
         if is_newer and self.extensions and choose((False, True)):
             return  # CheckQuorum: it has heard from a leader recently
-        if self.is_current(s, m):
+        if self.check_term(s, m):
             grants = s.vote in (None, m.src) and (m.log_term, m.index) >= (s.term_at(s.last), s.last)
             if grants and s.vote is None and not is_newer:
                 grants = choose((True, False))  # it refuses if it knows a leader
@@ -120,7 +120,7 @@ class EtcdRaft(Model):
 
     @receive
     def on_vote_response(self, s: Server, m: MsgVoteResp) -> None:
-        if self.is_current(s, m) and s.role == "candidate" and not m.reject:
+        if self.check_term(s, m) and s.role == "candidate" and not m.reject:
             s.votes |= {m.src}
 
     @action
@@ -185,7 +185,7 @@ class EtcdRaft(Model):
 
     @receive
     def on_append_response(self, s: Server, m: MsgAppResp) -> None:
-        if self.is_current(s, m) and s.role == "leader" and not m.reject:
+        if self.check_term(s, m) and s.role == "leader" and not m.reject:
             s.match[m.src] = max(s.match[m.src], m.index)
 
     @action
@@ -212,7 +212,7 @@ class EtcdRaft(Model):
 
     @receive
     def on_heartbeat_response(self, s: Server, m: MsgHeartbeatResp) -> None:
-        self.is_current(s, m)
+        self.check_term(s, m)
 
     @action
     def send_snapshot(self, s: Server, to: Server) -> None:

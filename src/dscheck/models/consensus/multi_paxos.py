@@ -4,7 +4,7 @@ A stable leader needs only phase 2 for each command, and can pipeline several sl
 gaps. Replicas execute the log in order, so the next leader fills the gaps with no-ops (Lamport, "Paxos Made
 Simple", 2001, section 3). For a single instance, see `paxos`.
 
-Messages are delayed, duplicated or lost; `no_gap_stays` assumes that none is lost forever. Left out:
+Messages are delayed, duplicated or lost; `no_permanent_gap` assumes that none is lost forever. Left out:
 learners, client retries, reconfiguration and log compaction.
 
 The rule that the highest ballot's vote counts needs `--ballots 3`, a long search. `paxos --ballots 3` tests
@@ -124,13 +124,13 @@ class MultiPaxos(Model):
         """Time out on the leader, and start phase 1 of the next ballot."""
         require(s.ballot < self.ballots and s is self.leader_of(s.ballot + 1))
         s.called = s.ballot + 1
-        self.tell_all(s, Prepare(ballot=s.called))
+        self.send_to_all(s, Prepare(ballot=s.called))
 
     def leader_of(self, ballot: int) -> Server:
         """Assign ballots round-robin, so that each has one proposer."""
         return self.all(Server)[(ballot - 1) % self.servers]
 
-    def tell_all(self, s: Server, m: Message) -> None:
+    def send_to_all(self, s: Server, m: Message) -> None:
         """Send to all servers, including the sender, which is an acceptor too."""
         for other in self.all(Server):
             s.send(other, m)
@@ -138,10 +138,10 @@ class MultiPaxos(Model):
     @receive
     def on_prepare(self, s: Server, m: Prepare) -> None:
         require(m.ballot > s.ballot)
-        self.join(s, m.ballot)
+        self.adopt_ballot(s, m.ballot)
         s.reply(m, Promise(ballot=m.ballot, votes=tuple(s.votes.values())))
 
-    def join(self, s: Server, ballot: int) -> None:
+    def adopt_ballot(self, s: Server, ballot: int) -> None:
         if ballot > s.ballot:
             s.ballot, s.leads, s.next = ballot, False, 1
 
@@ -151,17 +151,17 @@ class MultiPaxos(Model):
         require(not s.leads and s.called == s.ballot and all(m.ballot == s.ballot for m in promises))
         require(self.is_majority(promises, Server))
         s.leads = True
-        latest = [self.latest(votes) for votes in zip(*(m.votes for m in promises), strict=True)]
+        latest = [self.highest_vote(votes) for votes in zip(*(m.votes for m in promises), strict=True)]
         while latest and latest[-1] == NO_VOTE:
             latest.pop()
         for vote in latest:
-            self.finish(s, vote)
+            self.repropose(s, vote)
 
-    def latest(self, votes: tuple[Vote, ...]) -> Vote:
+    def highest_vote(self, votes: tuple[Vote, ...]) -> Vote:
         """Return the vote with the highest ballot, the only one that may have been chosen."""
         return max(votes)
 
-    def finish(self, s: Server, vote: Vote) -> None:
+    def repropose(self, s: Server, vote: Vote) -> None:
         """Propose the vote's command again, or a no-op for a gap."""
         self.propose(s, vote.request)
 
@@ -174,13 +174,13 @@ class MultiPaxos(Model):
         self.propose(s, self.requests)
 
     def propose(self, s: Server, request: int) -> None:
-        self.tell_all(s, Propose(ballot=s.ballot, slot=Slot(s.next), request=request))
+        self.send_to_all(s, Propose(ballot=s.ballot, slot=Slot(s.next), request=request))
         s.next += 1
 
     @receive
     def on_propose(self, s: Server, m: Propose) -> None:
         require(m.ballot >= s.ballot)
-        self.join(s, m.ballot)
+        self.adopt_ballot(s, m.ballot)
         s.votes[m.slot] = Vote(m.ballot, m.request)
         s.reply(m, Accepted(ballot=m.ballot, slot=m.slot, request=m.request))
 
@@ -198,7 +198,7 @@ class MultiPaxos(Model):
         return len(self.chosen[slot]) <= 1
 
     @recoverable
-    def no_gap_stays(self, slot: Slot, later: Slot) -> bool:
+    def no_permanent_gap(self, slot: Slot, later: Slot) -> bool:
         """Every slot before a chosen one can be filled, unless the last ballot's leader has crashed."""
         last = self.leader_of(self.ballots)
         is_over = last.called < last.ballot == self.ballots
@@ -218,30 +218,30 @@ class MultiPaxos(Model):
 
 
 @mutant(of=MultiPaxos, breaks="agreement", steps=12)
-class BeginsAnew(MultiPaxos):
+class IgnoresEarlierVotes(MultiPaxos):
     """A new leader ignores the votes in the promises, and starts again at the first slot."""
 
-    def latest(self, votes: tuple[Vote, ...]) -> Vote:
+    def highest_vote(self, votes: tuple[Vote, ...]) -> Vote:
         return NO_VOTE
 
 
 @mutant(of=MultiPaxos, breaks="agreement", steps=12)
-class WantsAllToAgree(MultiPaxos):
+class PicksTheLowestBallot(MultiPaxos):
     """A new leader treats a slot as a gap if any acceptor of its quorum has not voted there."""
 
-    def latest(self, votes: tuple[Vote, ...]) -> Vote:
+    def highest_vote(self, votes: tuple[Vote, ...]) -> Vote:
         return min(votes)
 
 
-@mutant(of=MultiPaxos, breaks="no_gap_stays", steps=9)
+@mutant(of=MultiPaxos, breaks="no_permanent_gap", steps=9)
 class LeavesGaps(MultiPaxos):
     """A new leader proposes no no-ops, so execution never gets past a gap."""
 
-    def finish(self, s: Server, vote: Vote) -> None:
+    def repropose(self, s: Server, vote: Vote) -> None:
         if vote == NO_VOTE:
             s.next += 1
         else:
-            super().finish(s, vote)
+            super().repropose(s, vote)
 
 
 class StubbornServer(Server):
@@ -249,7 +249,7 @@ class StubbornServer(Server):
 
 
 @mutant(of=MultiPaxos, breaks="agreement", steps=9, params={"crashes": 1})
-class KeepsItsOldBallot(MultiPaxos):
+class ReusesBallotAfterRestart(MultiPaxos):
     """A restarted leader continues in its old ballot, and reuses its slots."""
 
     server = StubbornServer

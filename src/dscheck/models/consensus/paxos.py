@@ -123,9 +123,9 @@ class Paxos(Model):
         """With a quorum of promises, propose the value of their highest vote, or any if there is none."""
         require(p.proposed is None)
         quorum = choose(self.quorums())
-        votes = [vote for a in quorum if (vote := self.told(a, p))]
+        votes = [vote for a in quorum if (vote := self.promise_from(a, p))]
         require(m.src in quorum and len(votes) == len(quorum))
-        p.proposed = self.latest(votes) or choose(self.choices)
+        p.proposed = self.highest_vote_value(votes) or choose(self.choices)
         for a in self.acceptors:
             p.send(a, Propose(ballot=p.ballot, value=p.proposed))
 
@@ -133,13 +133,13 @@ class Paxos(Model):
         """Return the minimal majorities."""
         return combinations(self.acceptors, self.nodes // 2 + 1)
 
-    def told(self, a: Acceptor, p: Proposer) -> Vote | None:
+    def promise_from(self, a: Acceptor, p: Proposer) -> Vote | None:
         """Return the vote in an acceptor's promise; None if it has not promised."""
         possible = (NO_VOTE, *(Vote(b, v) for b in before(p.ballot) for v in self.choices))
         promises = (Promise(ballot=p.ballot, last=vote, src=a, dst=p) for vote in possible)
         return next((m.last for m in promises if m in self.in_flight(Promise)), None)
 
-    def latest(self, votes: list[Vote]) -> Value | None:
+    def highest_vote_value(self, votes: list[Vote]) -> Value | None:
         return max(votes).value
 
     @receive
@@ -185,7 +185,7 @@ class Paxos(Model):
         return not sent or p.proposed == v
 
     @lemma
-    def votes_rise(self, a: Acceptor, v: Value, p: Proposer) -> bool:
+    def last_vote_is_highest(self, a: Acceptor, v: Value, p: Proposer) -> bool:
         """An acceptor's last vote has its highest ballot."""
         return not self.has_accepted(a, v, p) or p.ballot <= a.last.ballot
 
@@ -197,7 +197,7 @@ class Paxos(Model):
     @lemma
     def promise_is_kept(self, a: Acceptor, p: Proposer, q: Proposer, v: Value) -> bool:
         """A promise reports the last vote below its ballot, and no other vote follows below it."""
-        last = self.told(a, p)
+        last = self.promise_from(a, p)
         if last is None or q.ballot >= p.ballot:
             return last is None or p.ballot <= a.promised
         votes_in_q = self.has_accepted(a, v, q)
@@ -208,9 +208,9 @@ class Paxos(Model):
         """In each lower ballot, a quorum has voted for the proposed value or will never vote."""
         if p.proposed is None or q.ballot >= p.ballot:
             return True
-        return self.is_majority([a for a in self.acceptors if self.is_bound(a, p, q)], Acceptor)
+        return self.is_majority([a for a in self.acceptors if self.cannot_vote_otherwise(a, p, q)], Acceptor)
 
-    def is_bound(self, a: Acceptor, p: Proposer, q: Proposer) -> bool:
+    def cannot_vote_otherwise(self, a: Acceptor, p: Proposer, q: Proposer) -> bool:
         """Return whether an acceptor can vote in the ballot of `q` only for the value of `p`."""
         voted = [v for v in self.choices if self.has_accepted(a, v, q)]
         return voted == [p.proposed] if voted else a.promised > q.ballot
@@ -242,12 +242,12 @@ class Paxos(Model):
 class IgnoresEarlierVotes(Paxos):
     """A proposer ignores the votes in the promises, and proposes any value."""
 
-    def latest(self, votes: list[Vote]) -> Value | None:
+    def highest_vote_value(self, votes: list[Vote]) -> Value | None:
         return None
 
 
 @mutant(of=Paxos, breaks="voting", steps=4)
-class AsksTooFew(Paxos):
+class QuorumOfOne(Paxos):
     """A proposer proposes after a single promise."""
 
     def quorums(self) -> Iterable[tuple[Acceptor, ...]]:
@@ -266,7 +266,7 @@ class AcceptsBelowItsPromise(Paxos):
 class PicksTheLowestBallot(Paxos):
     """A proposer takes the value of the vote with the lowest ballot instead of the highest."""
 
-    def latest(self, votes: list[Vote]) -> Value | None:
+    def highest_vote_value(self, votes: list[Vote]) -> Value | None:
         return min((vote for vote in votes if vote != NO_VOTE), default=NO_VOTE).value
 
 

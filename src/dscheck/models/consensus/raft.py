@@ -14,7 +14,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from dscheck import Count, Model, action, always, budget, mutant, param, receive, require, sometimes, volatile
-from dscheck.models.consensus._raft_parts import Ack, Append, Entry, RequestVote, Server, Vote
+from dscheck.models.consensus._raft_parts import Ack, AppendEntries, Entry, RequestVote, Server, Vote
 
 
 class Raft(Model):
@@ -48,7 +48,7 @@ class Raft(Model):
 
     @receive
     def on_request_vote(self, s: Server, m: RequestVote) -> None:
-        self.observe(s, m.term)
+        self.step_down_if_newer(s, m.term)
         granted = m.term == s.term and self.may_vote(s, m)
         if granted:
             s.voted_for = m.src
@@ -56,15 +56,15 @@ class Raft(Model):
             s.reply(m, Vote(term=s.term, granted=granted))
 
     def may_vote(self, s: Server, m: RequestVote) -> bool:
-        return s.voted_for in (None, m.src) and self.is_current(s, m)
+        return s.voted_for in (None, m.src) and self.is_up_to_date(s, m)
 
-    def is_current(self, s: Server, m: RequestVote) -> bool:
+    def is_up_to_date(self, s: Server, m: RequestVote) -> bool:
         """Apply the election restriction: the candidate's log must be at least as up to date."""
         return m.last >= s.last
 
     @receive
     def on_vote(self, s: Server, m: Vote) -> None:
-        self.observe(s, m.term)
+        self.step_down_if_newer(s, m.term)
         if m.granted and m.term == s.term and s.role == "candidate":
             s.votes.add(m.src)
 
@@ -75,13 +75,13 @@ class Raft(Model):
         s.reset_progress(len(s.log) + 1)
         s.elections |= {(s.term, s.log)}
 
-    def observe(self, s: Server, term: int) -> None:
+    def step_down_if_newer(self, s: Server, term: int) -> None:
         """Step down if the term is later."""
         if term > s.term:
             s.term, s.voted_for = term, None
-            self.follow(s)
+            self.become_follower(s)
 
-    def follow(self, s: Server) -> None:
+    def become_follower(self, s: Server) -> None:
         s.role, s.votes = "follower", set()
         s.reset_progress(1)
 
@@ -104,14 +104,17 @@ class Raft(Model):
         prev = s.next[to] - 1
         entries = s.log[prev : prev + 1]
         commit = min(s.commit, prev + len(entries))
-        s.send(to, Append(term=s.term, prev=prev, prev_term=s.term_at(prev), entries=entries, commit=commit))
+        s.send(
+            to,
+            AppendEntries(term=s.term, prev=prev, prev_term=s.term_at(prev), entries=entries, commit=commit),
+        )
 
     @receive
-    def on_append(self, s: Server, m: Append) -> None:
-        self.observe(s, m.term)
+    def on_append(self, s: Server, m: AppendEntries) -> None:
+        self.step_down_if_newer(s, m.term)
         if m.term == s.term and s.role == "candidate":
-            self.follow(s)
-        if m.term < s.term or not self.fits(s, m):
+            self.become_follower(s)
+        if m.term < s.term or not self.log_matches(s, m):
             s.reply(m, Ack(term=s.term, match=None))
             return
         match = m.prev + len(m.entries)
@@ -120,13 +123,13 @@ class Raft(Model):
         s.commit_up_to(m.commit)
         s.reply(m, Ack(term=s.term, match=match))
 
-    def fits(self, s: Server, m: Append) -> bool:
+    def log_matches(self, s: Server, m: AppendEntries) -> bool:
         """Apply the consistency check: the log must contain the entry that precedes the new ones."""
         return m.prev <= len(s.log) and s.term_at(m.prev) == m.prev_term
 
     @receive
     def on_ack(self, s: Server, m: Ack) -> None:
-        self.observe(s, m.term)
+        self.step_down_if_newer(s, m.term)
         if s.role != "leader" or m.term != s.term:
             return
         if m.match is None:
@@ -219,7 +222,7 @@ class VotesTwice(Raft):
     """A server votes for every candidate of its term."""
 
     def may_vote(self, s: Server, m: RequestVote) -> bool:
-        return self.is_current(s, m)
+        return self.is_up_to_date(s, m)
 
 
 @mutant(of=Raft, breaks="election_safety", steps=9, params={"crashes": 0})
@@ -227,7 +230,7 @@ class CountsOldVotes(Raft):
     """A candidate counts votes from an earlier term."""
 
     def on_vote(self, s: Server, m: Vote) -> None:
-        self.observe(s, m.term)
+        self.step_down_if_newer(s, m.term)
         if m.granted and s.role == "candidate":
             s.votes.add(m.src)
 
@@ -236,12 +239,12 @@ class CountsOldVotes(Raft):
 class ElectsStaleLeader(Raft):
     """There is no election restriction: a server votes for a candidate whose log is behind its own."""
 
-    def is_current(self, s: Server, m: RequestVote) -> bool:
+    def is_up_to_date(self, s: Server, m: RequestVote) -> bool:
         return True
 
 
 @mutant(of=Raft, breaks="leader_completeness", steps=10)
-class CommitsAlone(Raft):
+class CommitsWithoutQuorum(Raft):
     """A leader commits an entry before a majority has stored it."""
 
     def is_replicated(self, s: Server, index: int) -> bool:
@@ -252,9 +255,9 @@ class CommitsAlone(Raft):
 class StaysLeader(Raft):
     """A leader does not step down when it sees a later term."""
 
-    def observe(self, s: Server, term: int) -> None:
+    def step_down_if_newer(self, s: Server, term: int) -> None:
         if s.role != "leader":
-            super().observe(s, term)
+            super().step_down_if_newer(s, term)
 
 
 class Figure8(Raft):
@@ -274,7 +277,7 @@ class Figure8(Raft):
 
 
 @mutant(of=Raft, breaks="leader_completeness", steps=16, params={"requests": 1})
-class CommitsByCounting(Figure8):
+class CommitsEarlierTerm(Figure8):
     """A leader commits an entry of an earlier term by counting its replicas."""
 
     def may_commit(self, s: Server, index: int) -> bool:
@@ -282,8 +285,8 @@ class CommitsByCounting(Figure8):
 
 
 @mutant(of=Raft, breaks="log_matching", steps=7)
-class AppendsAnywhere(Figure8):
+class NoConsistencyCheck(Figure8):
     """A follower appends entries without the consistency check."""
 
-    def fits(self, s: Server, m: Append) -> bool:
+    def log_matches(self, s: Server, m: AppendEntries) -> bool:
         return True

@@ -85,7 +85,7 @@ class RaftMembership(Model):
     # -- elections
 
     @action
-    def win(self, s: Server) -> None:
+    def win_election(self, s: Server) -> None:
         """Start a new term, and win the votes of a majority of the candidate's configuration."""
         voters = choose(combinations(s.members, len(s.members) // 2 + 1))
         require(s in voters or s not in s.members)
@@ -93,28 +93,28 @@ class RaftMembership(Model):
         term = 1 + max(v.term for v in (s, *voters))
         require(term <= self.terms)
         for v in (s, *voters):
-            self.follow(v, term)
+            self.become_follower(v, term)
         s.leads = True
         self.append(s, s.members)
 
-    def follow(self, s: Server, term: int) -> None:
+    def become_follower(self, s: Server, term: int) -> None:
         s.term, s.leads, s.copies, s.committed = term, False, set(), 1
 
     # -- the log
 
     @action
-    def admit(self, s: Server, other: Server) -> None:
+    def add_server(self, s: Server, other: Server) -> None:
         """AddServer."""
         require(s.leads and other not in s.members)
-        self.change(s, tuple(sorted((*s.members, other))))
+        self.change_configuration(s, tuple(sorted((*s.members, other))))
 
     @action
-    def dismiss(self, s: Server, other: Server) -> None:
+    def remove_server(self, s: Server, other: Server) -> None:
         """RemoveServer, which may remove the leader itself."""
         require(s.leads and other in s.members and len(s.members) > 1)
-        self.change(s, tuple(m for m in s.members if m is not other))
+        self.change_configuration(s, tuple(m for m in s.members if m is not other))
 
-    def change(self, s: Server, members: tuple[Server, ...]) -> None:
+    def change_configuration(self, s: Server, members: tuple[Server, ...]) -> None:
         require(len(s.log) < self.entries and self.may_change(s))
         self.append(s, members)
 
@@ -129,25 +129,25 @@ class RaftMembership(Model):
     @action
     def replicate(self, s: Server, to: Server) -> None:
         require(s.leads and to not in s.copies and to.term <= s.term)
-        self.follow(to, s.term)
+        self.become_follower(to, s.term)
         to.log = list(s.log)
         s.copies.add(to)
 
     @action
     def commit(self, s: Server) -> None:
-        require(s.leads and s.committed < len(s.log) and self.is_stored(s))
+        require(s.leads and s.committed < len(s.log) and self.is_replicated(s))
         s.committed = len(s.log)
         if len(self.committed) < len(s.log):
             self.committed = list(s.log)
 
-    def is_stored(self, s: Server) -> bool:
+    def is_replicated(self, s: Server) -> bool:
         """Require a majority of the latest configuration; a removed leader does not count itself."""
         return 2 * sum(m in s.copies for m in s.members) > len(s.members)
 
     # -- properties
 
     @always
-    def nothing_lost(self, s: Server) -> bool:
+    def leader_completeness(self, s: Server) -> bool:
         """Leader completeness: every leader from the term of a commit on has the committed log."""
         is_due = s.leads and s.term >= self.committed[-1].term
         return not is_due or s.log[: len(self.committed)] == self.committed
@@ -181,25 +181,25 @@ class RaftMembership(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=RaftMembership, breaks="nothing_lost", steps=6)
-class ChangesAtOnce(RaftMembership):
+@mutant(of=RaftMembership, breaks="leader_completeness", steps=6)
+class ChangesBeforeFirstCommit(RaftMembership):
     """A new leader changes the configuration before it commits an entry of its term: the bug of 2015."""
 
     def may_change(self, s: Server) -> bool:
         return all(entry.members == s.members for entry in s.log[s.committed - 1 :])
 
 
-@mutant(of=RaftMembership, breaks="nothing_lost", steps=4, params={"servers": 3}, needs_params=True)
-class ChangesTwoAtOnce(RaftMembership):
+@mutant(of=RaftMembership, breaks="leader_completeness", steps=4, params={"servers": 3}, needs_params=True)
+class OverlappingChanges(RaftMembership):
     """A leader starts a second change before the first is committed, so majorities need not overlap."""
 
     def may_change(self, s: Server) -> bool:
         return True
 
 
-@mutant(of=RaftMembership, breaks="nothing_lost", steps=6)
-class CountsItself(RaftMembership):
+@mutant(of=RaftMembership, breaks="leader_completeness", steps=6)
+class CountsNonMembers(RaftMembership):
     """A leader counts replicas outside the configuration, such as itself after its removal."""
 
-    def is_stored(self, s: Server) -> bool:
+    def is_replicated(self, s: Server) -> bool:
         return 2 * len(s.copies) > len(s.members)

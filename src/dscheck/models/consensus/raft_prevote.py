@@ -62,7 +62,7 @@ class RaftPrevote(Model):
     # -- elections
 
     @action
-    def miss(self, s: Server) -> None:
+    def timeout(self, s: Server) -> None:
         """The election timeout expires: the leader is down or slow, or a link is bad."""
         require(s.hears and not s.leads)
         s.hears = False
@@ -78,24 +78,24 @@ class RaftPrevote(Model):
         return not v.hears and v.term <= s.term and v.last <= s.last
 
     @action
-    def stand(self, s: Server) -> None:
+    def campaign(self, s: Server) -> None:
         """Win the pre-votes and start a new term, but lose the RequestVote messages."""
         self.pre_votes(s)
         s.term += 1
 
     @action
-    def win(self, s: Server) -> None:
+    def win_election(self, s: Server) -> None:
         """Win the pre-votes, start a new term, and win the election."""
         voters = self.pre_votes(s)
         s.term, s.leads, s.hears = s.term + 1, True, True
         for v in voters:
-            self.follow(v, s)
+            self.become_follower(v, s)
 
-    def follow(self, s: Server, leader: Server) -> None:
+    def become_follower(self, s: Server, leader: Server) -> None:
         s.term, s.leads, s.hears = leader.term, False, True
 
     @action
-    def learn(self, s: Server, v: Server) -> None:
+    def learn_term(self, s: Server, v: Server) -> None:
         """Learn a later term from a rejection; a leader steps down."""
         require(s.term < v.term)
         s.term, s.leads, s.hears = v.term, False, False
@@ -111,12 +111,12 @@ class RaftPrevote(Model):
     def append(self, s: Server, to: Server) -> None:
         require(s.leads and s is not to and to.term <= s.term)
         to.last = s.last
-        self.follow(to, s)
+        self.become_follower(to, s)
 
     # -- properties
 
     @always
-    def one_leader(self, a: Server, b: Server) -> bool:
+    def election_safety(self, a: Server, b: Server) -> bool:
         """Election safety: at most one leader per term."""
         return a is b or not (a.leads and b.leads and a.term == b.term)
 
@@ -131,7 +131,7 @@ class RaftPrevote(Model):
         return max(s.term for s in self.all(Server))
 
     @recoverable
-    def somebody_leads(self) -> bool:
+    def can_elect_leader(self) -> bool:
         """A leader can be elected, unless a server has reached the bound on terms."""
         return any(s.leads or (s.up and s.term == self.terms) for s in self.all(Server))
 
@@ -161,7 +161,7 @@ class RaftPrevote(Model):
         return all(s.term == 1 and s.hears and s.last[1] == self.entries for s in self.all(Server))
 
     @sometimes
-    def stands_in_vain(self, s: Server) -> bool:
+    def election_fails(self, s: Server) -> bool:
         return s.term == 1 and all(v.term == 0 for v in s.peers)
 
 
@@ -169,23 +169,23 @@ class RaftPrevote(Model):
 
 
 @mutant(of=RaftPrevote, breaks="no_needless_election", steps=3)
-class AsksNobody(RaftPrevote):
+class NoPreVote(RaftPrevote):
     """There is no Pre-Vote: every election timeout starts a new term."""
 
-    def stand(self, s: Server) -> None:
+    def campaign(self, s: Server) -> None:
         require(not s.hears and s.term < self.terms)
         s.term += 1
 
 
 @mutant(of=RaftPrevote, breaks="no_needless_election", steps=3)
-class ForgetsItsLeader(RaftPrevote):
+class NoLeaderStickiness(RaftPrevote):
     """There is no leader stickiness: a server grants a pre-vote although it has a leader."""
 
     def would_vote(self, v: Server, s: Server) -> bool:
         return v.term <= s.term and v.last <= s.last
 
 
-@mutant(of=RaftPrevote, breaks="somebody_leads", steps=2)
+@mutant(of=RaftPrevote, breaks="can_elect_leader", steps=2)
 class IgnoresEarlierTerms(RaftPrevote):
     """A server drops every message of an earlier term, even the replies to its own pre-vote requests.
 
@@ -195,18 +195,18 @@ class IgnoresEarlierTerms(RaftPrevote):
     def would_vote(self, v: Server, s: Server) -> bool:
         return v.term == s.term and super().would_vote(v, s)
 
-    def learn(self, s: Server, v: Server) -> None:
+    def learn_term(self, s: Server, v: Server) -> None:
         require(s.leads)
-        super().learn(s, v)
+        super().learn_term(s, v)
 
 
-@mutant(of=RaftPrevote, breaks="somebody_leads", steps=6)
-class RefusesInSilence(RaftPrevote):
+@mutant(of=RaftPrevote, breaks="can_elect_leader", steps=6)
+class RejectionWithoutTerm(RaftPrevote):
     """The rejection of a pre-vote does not carry the later term.
 
     This is etcd's issue 8501: one server has the later term, and the other has the longer log.
     """
 
-    def learn(self, s: Server, v: Server) -> None:
+    def learn_term(self, s: Server, v: Server) -> None:
         require(s.leads)
-        super().learn(s, v)
+        super().learn_term(s, v)

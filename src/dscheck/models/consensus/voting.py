@@ -100,9 +100,9 @@ class Voting(Model):
 
     def shows_safe(self, quorum: Quorum, v: Value, b: Ballot) -> bool:
         """ShowsSafeAt: the quorum votes in no lower ballot any more, and its last vote there was for v."""
-        return all(a.ballot >= b for a in quorum) and self.latest(quorum, b) in (None, v)
+        return all(a.ballot >= b for a in quorum) and self.highest_vote_value(quorum, b) in (None, v)
 
-    def latest(self, quorum: Quorum, b: Ballot) -> Value | None:
+    def highest_vote_value(self, quorum: Quorum, b: Ballot) -> Value | None:
         """Return the value of the quorum's last vote in a ballot lower than b."""
         votes = (a.votes[c] for c in reversed(before(b)) for a in quorum)
         return next(filter(None, votes), None)
@@ -117,9 +117,9 @@ class Voting(Model):
     def votes_are_safe(self, a: Acceptor, b: Ballot) -> bool:
         """VotesSafe: no ballot below a vote can choose another value, now or later."""
         v = a.votes[b]
-        return v is None or all(self.is_only_choice(v, c) for c in before(b))
+        return v is None or all(self.none_other_choosable(v, c) for c in before(b))
 
-    def is_only_choice(self, v: Value, b: Ballot) -> bool:
+    def none_other_choosable(self, v: Value, b: Ballot) -> bool:
         """NoneOtherChoosableAt: a quorum has voted for v, or can no longer vote in this ballot."""
         bound = [a for a in self.acceptors if a.votes[b] == v or (a.votes[b] is None and a.ballot > b)]
         return self.is_majority(bound, Acceptor)
@@ -144,12 +144,12 @@ class Voting(Model):
 class IgnoresEarlierVotes(Voting):
     """An acceptor ignores the votes of lower ballots."""
 
-    def latest(self, quorum: Quorum, b: Ballot) -> Value | None:
+    def highest_vote_value(self, quorum: Quorum, b: Ballot) -> Value | None:
         return None
 
 
 @mutant(of=Voting, breaks="one_value_per_ballot", steps=4)
-class VotesAgainstOthers(Voting):
+class TwoValuesInOneBallot(Voting):
     """An acceptor ignores the other votes of the same ballot."""
 
     def is_unopposed(self, v: Value, b: Ballot) -> bool:
@@ -165,7 +165,7 @@ class VotesBelowItsPromise(Voting):
 
 
 @mutant(of=Voting, breaks="votes_are_safe", steps=2)
-class AsksTooFew(Voting):
+class QuorumOfOne(Voting):
     """A single acceptor counts as a quorum."""
 
     def quorums(self) -> Iterable[Quorum]:

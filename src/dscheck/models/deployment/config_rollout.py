@@ -41,7 +41,7 @@ class ConfigRollout(Model):
     # -- servers
 
     @action
-    def hear(self, s: Server) -> None:
+    def reload_config(self, s: Server) -> None:
         """Reload the configuration."""
         s.flag = self.flag
 
@@ -84,58 +84,58 @@ class ConfigRollout(Model):
     # -- what must hold
 
     @always
-    def understands_the_flag(self, s: Server) -> bool:
+    def flag_is_compatible(self, s: Server) -> bool:
         """No old server has the flag on, because it would misinterpret it."""
         return s.version == "new" or not s.flag
 
     @always
-    def understands_the_record(self, s: Server) -> bool:
+    def record_is_compatible(self, s: Server) -> bool:
         return s.version == "new" or self.record == "old"
 
     @recoverable
-    def arrives(self) -> bool:
+    def rollout_can_complete(self) -> bool:
         """The rollout can always be completed."""
         return self.record == "new" and all(s.flag for s in self.all(Server))
 
     @recoverable
-    def returns(self) -> bool:
+    def rollback_can_complete(self) -> bool:
         """A rollback is always possible."""
         return all(s.version == "old" for s in self.all(Server))
 
     @sometimes
-    def works_side_by_side(self, a: Server, b: Server) -> bool:
+    def versions_coexist(self, a: Server, b: Server) -> bool:
         return a.version != b.version
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ConfigRollout, breaks="understands_the_flag", steps=3)
-class ForgetsAServer(ConfigRollout):
+@mutant(of=ConfigRollout, breaks="flag_is_compatible", steps=3)
+class IncompleteRollout(ConfigRollout):
     """The flag is enabled while one server still has the old version, as at Knight Capital."""
 
     def may_switch_on(self) -> bool:
         return sum(s.version == "new" for s in self.all(Server)) >= self.servers - 1
 
 
-@mutant(of=ConfigRollout, breaks="understands_the_record", steps=2)
-class WritesAtOnce(ConfigRollout):
+@mutant(of=ConfigRollout, breaks="record_is_compatible", steps=2)
+class NoFeatureFlag(ConfigRollout):
     """The new version writes the new format without waiting for the flag."""
 
     def writes_new(self, s: Server) -> bool:
         return s.version == "new"
 
 
-@mutant(of=ConfigRollout, breaks="understands_the_record", steps=8)
-class LeavesNewRecords(ConfigRollout):
+@mutant(of=ConfigRollout, breaks="record_is_compatible", steps=8)
+class RollbackBeforeRewrite(ConfigRollout):
     """A server is downgraded while a record in the new format remains."""
 
     def may_roll_back(self) -> bool:
         return self.is_off_everywhere()
 
 
-@mutant(of=ConfigRollout, breaks="understands_the_flag", steps=6)
-class BelievesTheSwitch(ConfigRollout):
+@mutant(of=ConfigRollout, breaks="flag_is_compatible", steps=6)
+class RollbackBeforeReload(ConfigRollout):
     """A server is downgraded before all servers have reloaded the disabled flag."""
 
     def is_off_everywhere(self) -> bool:

@@ -71,11 +71,11 @@ class ConsistentHashing(Model):
         self.domain(Key, range(self.keys))
         self.ring = self.start = frozenset(self.places[:-1])
         for k in range(self.keys):
-            self.home(Key(k), self.start).answers_for.add(Key(k))
+            self.successor(Key(k), self.start).answers_for.add(Key(k))
         for c in self.make(Client, self.clients, "c"):
             c.view = self.start
 
-    def home(self, k: Key, ring: Ring) -> Server:
+    def successor(self, k: Key, ring: Ring) -> Server:
         """Return the key's successor on the ring."""
         place = k % self.servers
         return next(s for s in self.places[place:] + self.places[:place] if s in ring)
@@ -85,21 +85,21 @@ class ConsistentHashing(Model):
     @action(fair=False)
     def join(self, s: Server) -> None:
         require(s not in self.ring)
-        self.change(self.ring | {s})
+        self.change_ring(self.ring | {s})
 
     @action(fair=False)
     def leave(self, s: Server) -> None:
         """Leave the ring. The server's keys are handed over afterwards."""
         require(s in self.ring and len(self.ring) > 1)
-        self.change(self.ring - {s})
+        self.change_ring(self.ring - {s})
 
-    def change(self, ring: Ring) -> None:
+    def change_ring(self, ring: Ring) -> None:
         require(self.changed < self.changes)
         self.ring, self.changed = ring, self.changed + 1
 
     @action
     def hand_over(self, s: Server, k: Key) -> None:
-        heir = self.home(k, self.ring)
+        heir = self.successor(k, self.ring)
         require(k in s.answers_for and heir is not s)
         s.answers_for.remove(k)
         heir.answers_for.add(k)
@@ -114,7 +114,7 @@ class ConsistentHashing(Model):
 
     @action
     def write(self, c: Client, k: Key) -> None:
-        s = self.home(k, c.view)
+        s = self.successor(k, c.view)
         require(k not in self.written and self.accepts(s, k))
         s.data.add(k)
         self.written.add(k)
@@ -123,7 +123,7 @@ class ConsistentHashing(Model):
         return k in s.answers_for
 
     @action
-    def look(self, c: Client) -> None:
+    def refresh_view(self, c: Client) -> None:
         """Refresh the view, after a rejection or a notification."""
         require(c.view != self.ring)
         c.view = self.ring
@@ -135,34 +135,34 @@ class ConsistentHashing(Model):
         return k not in s.answers_for or k not in self.written or k in s.data
 
     @every_step
-    def few_keys_move(self, k: Key) -> bool:
+    def monotonicity(self, k: Key) -> bool:
         """Monotonicity: a key moves only to a joining server, or from a leaving one."""
         old_ring, new_ring = before(lambda: self.ring), self.ring
-        old, new = self.home(k, old_ring), self.home(k, new_ring)
+        old, new = self.successor(k, old_ring), self.successor(k, new_ring)
         return old is new or old not in new_ring or new not in old_ring
 
     @eventually_always
-    def can_be_found(self, c: Client, k: Key) -> bool:
-        return k in self.home(k, c.view).answers_for
+    def routing_converges(self, c: Client, k: Key) -> bool:
+        return k in self.successor(k, c.view).answers_for
 
     @sometimes
-    def moves(self, s: Server, k: Key) -> bool:
-        return k in s.data and s is not self.home(k, self.start)
+    def key_moves(self, s: Server, k: Key) -> bool:
+        return k in s.data and s is not self.successor(k, self.start)
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ConsistentHashing, breaks="few_keys_move", steps=1)
-class CountsTheServers(ConsistentHashing):
+@mutant(of=ConsistentHashing, breaks="monotonicity", steps=1)
+class ModuloHashing(ConsistentHashing):
     """Keys are placed by hash modulo the number of servers, so a new server moves most of them."""
 
-    def home(self, k: Key, ring: Ring) -> Server:
+    def successor(self, k: Key, ring: Ring) -> Server:
         return sorted(ring)[k % len(ring)]
 
 
 @mutant(of=ConsistentHashing, breaks="nothing_lost", steps=3)
-class MovesOnlyTheKey(ConsistentHashing):
+class HandoffWithoutData(ConsistentHashing):
     """Ownership moves without the data, so the new owner reports the key as missing."""
 
     def copy(self, s: Server, heir: Server, k: Key) -> None:
@@ -170,15 +170,15 @@ class MovesOnlyTheKey(ConsistentHashing):
 
 
 @mutant(of=ConsistentHashing, breaks="nothing_lost", steps=3)
-class AcceptsWhatComes(ConsistentHashing):
+class NoOwnershipCheck(ConsistentHashing):
     """The previous owner accepts a write from a client with a stale view, and the write is lost."""
 
     def accepts(self, s: Server, k: Key) -> bool:
         return True
 
 
-@mutant(of=ConsistentHashing, breaks="can_be_found", steps=5)
-class NeverLooksAgain(ConsistentHashing):
+@mutant(of=ConsistentHashing, breaks="routing_converges", steps=5)
+class NoViewRefresh(ConsistentHashing):
     """A client never refreshes its view, and keeps contacting a former owner."""
 
-    look = None  # type: ignore[assignment]
+    refresh_view = None  # type: ignore[assignment]

@@ -109,7 +109,7 @@ class DnsEnactors(Model):
 
 
 @mutant(of=DnsEnactors, breaks="resolves", steps=8)
-class LooksBeforeItWrites(DnsEnactors):
+class CheckThenAct(DnsEnactors):
     """An enactor checks that its plan is the newest only when it starts, as in October 2025."""
 
     def may_apply(self, plan: int) -> bool:
@@ -117,7 +117,7 @@ class LooksBeforeItWrites(DnsEnactors):
 
 
 @mutant(of=DnsEnactors, breaks="resolves", steps=6)
-class KeepsTheLastOnes(DnsEnactors):
+class CleanupIgnoresActivePlan(DnsEnactors):
     """Cleanup keeps the newest plans, applied or not, and so can delete the active one."""
 
     def first_kept(self, e: Enactor) -> int:
@@ -125,7 +125,7 @@ class KeepsTheLastOnes(DnsEnactors):
 
 
 @mutant(of=DnsEnactors, breaks="up_to_date", steps=3)
-class LocksWithoutEnd(DnsEnactors):
+class NoLockExpiry(DnsEnactors):
     """A lock without expiry serializes the enactors, and its holder crashes."""
 
     holder: Enactor | None = var(None)

@@ -82,7 +82,7 @@ class Resharding(Model):
         self.new.rows[r] = self.old.rows[r]
 
     @action
-    def repeat(self) -> None:
+    def replay_write(self) -> None:
         """Replay a logged write. This may temporarily regress a row that was copied after it."""
         require(self.log)
         row, write = self.log.pop(0)
@@ -116,7 +116,7 @@ class Resharding(Model):
     # -- what must hold
 
     @always
-    def one_accepts(self) -> bool:
+    def one_writable_shard(self) -> bool:
         return not (self.old.accepts and self.new.accepts)
 
     @always
@@ -153,15 +153,15 @@ class LogsTooLate(Resharding):
 
 
 @mutant(of=Resharding, breaks="nothing_lost", steps=5)
-class OpensTooSoon(Resharding):
+class CutoverBeforeCatchUp(Resharding):
     """The target opens before it has replayed the log, and lacks the latest writes."""
 
     def has_caught_up(self) -> bool:
         return self.is_copied()
 
 
-@mutant(of=Resharding, breaks="one_accepts", steps=3)
-class ClosesLater(Resharding):
+@mutant(of=Resharding, breaks="one_writable_shard", steps=3)
+class SourceStaysWritable(Resharding):
     """The target opens while clients with a stale shard map still write to the source."""
 
     def is_closed(self) -> bool:
@@ -169,7 +169,7 @@ class ClosesLater(Resharding):
 
 
 @mutant(of=Resharding, breaks="found_once", steps=1)
-class ShowsWhatItHas(Resharding):
+class NoOwnershipFilter(Resharding):
     """Shards do not filter by ownership, so a query counts the moving rows twice."""
 
     def finds(self, s: Shard, r: Row) -> bool:

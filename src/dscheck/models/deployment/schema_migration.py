@@ -46,13 +46,13 @@ class SchemaMigration(Model):
         self.new = s.version >= WRITES_BOTH
 
     @action
-    def copy(self) -> None:
+    def backfill(self) -> None:
         """Backfill the new column from the old one, atomically."""
-        require(self.may_copy() and not self.is_copied)
+        require(self.may_backfill() and not self.is_copied)
         self.new, self.is_copied = self.old, True
 
-    def may_copy(self) -> bool:
-        return self.all_have(WRITES_BOTH)
+    def may_backfill(self) -> bool:
+        return self.all_run_at_least(WRITES_BOTH)
 
     @action
     def upgrade(self, s: Server) -> None:
@@ -60,7 +60,7 @@ class SchemaMigration(Model):
         s.version += 1
 
     def may_upgrade(self, version: int) -> bool:
-        return self.all_have(version - 1) and (self.is_copied or version < READS_NEW)
+        return self.all_run_at_least(version - 1) and (self.is_copied or version < READS_NEW)
 
     @action
     def drop(self) -> None:
@@ -69,9 +69,9 @@ class SchemaMigration(Model):
         self.old, self.is_dropped = False, True
 
     def may_drop(self) -> bool:
-        return self.all_have(WRITES_NEW)
+        return self.all_run_at_least(WRITES_NEW)
 
-    def all_have(self, version: int) -> bool:
+    def all_run_at_least(self, version: int) -> bool:
         return all(s.version >= version for s in self.all(Server))
 
     # -- what must hold
@@ -81,12 +81,12 @@ class SchemaMigration(Model):
         return self.new if s.version >= READS_NEW else self.old
 
     @always
-    def nobody_needs_it(self, s: Server) -> bool:
+    def dropped_column_is_unused(self, s: Server) -> bool:
         """No server writes a dropped column."""
         return not self.is_dropped or s.version == WRITES_NEW
 
     @recoverable
-    def arrives(self) -> bool:
+    def migration_can_complete(self) -> bool:
         return self.is_dropped
 
     @always
@@ -95,7 +95,7 @@ class SchemaMigration(Model):
         return not (self.is_dropped and self.old)
 
     @sometimes
-    def neighbours(self, a: Server, b: Server) -> bool:
+    def versions_coexist(self, a: Server, b: Server) -> bool:
         return a.version == READS_NEW and b.version == WRITES_NEW
 
 
@@ -103,22 +103,22 @@ class SchemaMigration(Model):
 
 
 @mutant(of=SchemaMigration, breaks="reads_the_last_value", steps=5)
-class CopiesTooEarly(SchemaMigration):
+class EarlyBackfill(SchemaMigration):
     """The backfill runs while a server still writes only the old column."""
 
-    def may_copy(self) -> bool:
+    def may_backfill(self) -> bool:
         return any(s.version >= WRITES_BOTH for s in self.all(Server))
 
 
 @mutant(of=SchemaMigration, breaks="reads_the_last_value", steps=6)
-class CopiesInTwoSteps(SchemaMigration):
+class NonAtomicBackfill(SchemaMigration):
     """The backfill reads and writes in separate steps, and overwrites a concurrent write."""
 
     script: Literal["idle", "has the last value", "has an old value"] = var("idle")
 
     @action
-    def look(self) -> None:
-        require(self.may_copy())
+    def read_old_column(self) -> None:
+        require(self.may_backfill())
         self.script = "has the last value"
 
     def write(self, s: Server) -> None:
@@ -126,18 +126,18 @@ class CopiesInTwoSteps(SchemaMigration):
         if self.script != "idle":
             self.script = "has an old value"
 
-    def copy(self) -> None:
+    def backfill(self) -> None:
         require(self.script != "idle")
-        super().copy()
+        super().backfill()
         self.new = self.script == "has the last value"
 
 
 @mutant(of=SchemaMigration, breaks="reads_the_last_value", steps=3)
-class ForgetsTheOldRows(SchemaMigration):
+class NoBackfill(SchemaMigration):
     """There is no backfill, so old rows lack the new column."""
 
     def may_upgrade(self, version: int) -> bool:
-        return self.all_have(version - 1)
+        return self.all_run_at_least(version - 1)
 
 
 @mutant(of=SchemaMigration, breaks="reads_the_last_value", steps=6)
@@ -148,9 +148,9 @@ class SkipsAVersion(SchemaMigration):
         return self.is_copied or version < READS_NEW
 
 
-@mutant(of=SchemaMigration, breaks="nobody_needs_it", steps=6)
+@mutant(of=SchemaMigration, breaks="dropped_column_is_unused", steps=6)
 class DropsTooEarly(SchemaMigration):
     """The old column is dropped once no server reads it, although some still write it."""
 
     def may_drop(self) -> bool:
-        return self.all_have(READS_NEW)
+        return self.all_run_at_least(READS_NEW)

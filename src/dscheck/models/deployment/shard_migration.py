@@ -34,7 +34,7 @@ from dscheck import (
 Write = NewType("Write", int)
 
 
-class Own(Message):
+class Handoff(Message):
     """The handoff of ownership."""
 
     move: int
@@ -84,29 +84,29 @@ class ShardMigration(Model):
         to.data.add(w)
 
     @action
-    def give_away(self, s: Server, to: Server) -> None:
+    def start_handoff(self, s: Server, to: Server) -> None:
         require(s is not to and s.owns and s.move < self.moves and self.is_copied(s, to))
         s.heir, s.move = to, s.move + 1
-        self.stop(s)
+        self.stop_serving(s)
 
     def is_copied(self, s: Server, to: Server) -> bool:
         return s.data <= to.data
 
-    def stop(self, s: Server) -> None:
+    def stop_serving(self, s: Server) -> None:
         s.owns = False
 
     @action
-    def tell(self, s: Server, to: Server) -> None:
+    def send_handoff(self, s: Server, to: Server) -> None:
         """Send or retry the handoff."""
         require(s.heir is to)
-        s.send(to, Own(move=s.move))
+        s.send(to, Handoff(move=s.move))
 
     @receive
-    def on_own(self, s: Server, m: Own) -> None:
+    def on_handoff(self, s: Server, m: Handoff) -> None:
         if self.is_new(s, m):
             s.owns, s.heir, s.move = True, None, m.move
 
-    def is_new(self, s: Server, m: Own) -> bool:
+    def is_new(self, s: Server, m: Handoff) -> bool:
         return m.move > s.move
 
     # -- what must hold
@@ -136,13 +136,13 @@ class ShardMigration(Model):
 
 
 @mutant(of=ShardMigration, breaks="nothing_lost", steps=5)
-class LooksThenMoves(ShardMigration):
+class CheckThenAct(ShardMigration):
     """The owner checks the copy, accepts another write, and then hands off the shard."""
 
     ready: set[Server] = var(set())
 
     @action
-    def look(self, s: Server, to: Server) -> None:
+    def check_copy(self, s: Server, to: Server) -> None:
         require(s.owns and s.data <= to.data)
         self.ready.add(to)
 
@@ -151,25 +151,25 @@ class LooksThenMoves(ShardMigration):
 
 
 @mutant(of=ShardMigration, breaks="one_owner", steps=3)
-class StopsLater(ShardMigration):
+class OldOwnerKeepsServing(ShardMigration):
     """The old owner keeps serving to avoid downtime, so two servers accept writes."""
 
-    def stop(self, s: Server) -> None:
+    def stop_serving(self, s: Server) -> None:
         pass
 
 
 @mutant(of=ShardMigration, breaks="one_owner", steps=8)
-class ListensToOldNews(ShardMigration):
+class NoEpochCheck(ShardMigration):
     """Epochs are ignored, so a duplicate of an old handoff creates a second owner."""
 
-    def is_new(self, s: Server, m: Own) -> bool:
+    def is_new(self, s: Server, m: Handoff) -> bool:
         return True
 
 
 @mutant(of=ShardMigration, breaks="is_served", steps=3)
-class TellsItOnce(ShardMigration):
+class NoRetry(ShardMigration):
     """The handoff is not retried: when it is lost, the shard has no owner."""
 
-    def tell(self, s: Server, to: Server) -> None:
-        super().tell(s, to)
+    def send_handoff(self, s: Server, to: Server) -> None:
+        super().send_handoff(s, to)
         s.heir = None

@@ -72,20 +72,20 @@ class StranglerCutover(Model):
         self.wanted = system
 
     @action
-    def hold_back(self, f: Facade) -> None:
+    def pause(self, f: Facade) -> None:
         require(f.route != self.wanted)
         f.route = None
 
     @action
-    def go_on(self, f: Facade) -> None:
-        require(f.route != self.wanted and self.all_wait() and self.is_complete(self.wanted))
+    def resume(self, f: Facade) -> None:
+        require(f.route != self.wanted and self.other_system_is_drained() and self.has_caught_up(self.wanted))
         f.route = self.wanted
 
-    def all_wait(self) -> bool:
+    def other_system_is_drained(self) -> bool:
         """Return whether no facade routes to the other system."""
         return all(f.route in (None, self.wanted) for f in self.all(Facade))
 
-    def is_complete(self, system: System) -> bool:
+    def has_caught_up(self, system: System) -> bool:
         return self.accepted <= self.stored[system]
 
     # -- what must hold
@@ -104,7 +104,7 @@ class StranglerCutover(Model):
         return w not in self.stored[system] or w in self.accepted
 
     @sometimes
-    def new_writes(self, f: Facade) -> bool:
+    def new_system_writes(self, f: Facade) -> bool:
         """The new system has accepted a write that is not yet replicated."""
         return f.route == "new" and len(self.stored["new"]) > len(self.stored["legacy"])
 
@@ -113,23 +113,23 @@ class StranglerCutover(Model):
 
 
 @mutant(of=StranglerCutover, breaks="nothing_lost", steps=3)
-class ChangesOneByOne(StranglerCutover):
+class UncoordinatedCutover(StranglerCutover):
     """Facades switch independently, so one still writes to the legacy system."""
 
-    def all_wait(self) -> bool:
+    def other_system_is_drained(self) -> bool:
         return True
 
 
 @mutant(of=StranglerCutover, breaks="nothing_lost", steps=5)
-class DoesNotCompare(StranglerCutover):
+class CutoverBeforeCatchUp(StranglerCutover):
     """The cutover does not wait for replication to catch up."""
 
-    def is_complete(self, system: System) -> bool:
+    def has_caught_up(self, system: System) -> bool:
         return True
 
 
 @mutant(of=StranglerCutover, breaks="can_take_over", steps=5)
-class HasNoWayBack(StranglerCutover):
+class OneWayReplication(StranglerCutover):
     """Replication is one-way, so a rollback is impossible after the first write to the new system."""
 
     def copy(self, w: Write, to: System) -> None:

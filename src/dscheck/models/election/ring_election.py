@@ -69,39 +69,39 @@ class RingElection(Model):
         """Return the orders up to rotation, with the greatest id first."""
         return [(self.nodes, *others) for others in permutations(range(1, self.nodes))]
 
-    def pass_on(self, p: Process, m: Candidate | Elected) -> None:
+    def send_to_next(self, p: Process, m: Candidate | Elected) -> None:
         p.send(self.ring[(self.ring.index(p) + 1) % self.nodes], m)
 
     @action
     def begin(self, p: Process) -> None:
         require(p.state == "eager")
-        self.stand(p)
+        self.become_candidate(p)
 
-    def stand(self, p: Process) -> None:
+    def become_candidate(self, p: Process) -> None:
         p.state = "awake"
-        self.pass_on(p, Candidate(id=p.id))
+        self.send_to_next(p, Candidate(id=p.id))
 
     @receive
     def on_candidate(self, p: Process, m: Candidate) -> None:
         if m.id > p.id:
             p.state = "awake"
-            self.pass_on(p, m)
+            self.send_to_next(p, m)
         elif m.id < p.id:
-            self.stop(p, m)
+            self.discard_candidate(p, m)
         else:
             p.leader = p.id
-            self.pass_on(p, Elected(id=p.id))
+            self.send_to_next(p, Elected(id=p.id))
 
-    def stop(self, p: Process, m: Candidate) -> None:
+    def discard_candidate(self, p: Process, m: Candidate) -> None:
         """Discard a smaller id, and become a candidate unless already a participant."""
         if p.state != "awake":
-            self.stand(p)
+            self.become_candidate(p)
 
     @receive
     def on_elected(self, p: Process, m: Elected) -> None:
         if p.leader != m.id:
             p.leader = m.id
-            self.pass_on(p, m)
+            self.send_to_next(p, m)
 
     # -- properties
 
@@ -114,7 +114,7 @@ class RingElection(Model):
         return a is b or not (a.leader == a.id and b.leader == b.id)
 
     @ends
-    def all_know(self, p: Process) -> bool:
+    def leader_is_known(self, p: Process) -> bool:
         """In a terminal state, every process has a leader."""
         return p.leader is not None
 
@@ -125,7 +125,7 @@ class RingElection(Model):
     @sometimes
     def terminates(self) -> bool:
         """Every process has a leader, and no message is left."""
-        is_known = all(self.all_know(p) for p in self.ring)
+        is_known = all(self.leader_is_known(p) for p in self.ring)
         return is_known and not len(self.in_flight(Candidate)) and not len(self.in_flight(Elected))
 
 
@@ -133,32 +133,32 @@ class RingElection(Model):
 
 
 @mutant(of=RingElection, breaks="greatest_leads", steps=4)
-class PassesAllOn(RingElection):
+class ForwardsSmallerIds(RingElection):
     """A process forwards smaller ids too, so every candidate gets its own id back."""
 
-    def stop(self, p: Process, m: Candidate) -> None:
-        super().stop(p, m)
-        self.pass_on(p, m)
+    def discard_candidate(self, p: Process, m: Candidate) -> None:
+        super().discard_candidate(p, m)
+        self.send_to_next(p, m)
 
 
 @mutant(of=RingElection, breaks="greatest_leads", steps=2)
-class BeatsOneOther(RingElection):
+class DeclaresLeaderEarly(RingElection):
     """A process declares itself the leader as soon as it has discarded one smaller id."""
 
-    def stop(self, p: Process, m: Candidate) -> None:
-        super().stop(p, m)
+    def discard_candidate(self, p: Process, m: Candidate) -> None:
+        super().discard_candidate(p, m)
         p.leader = p.id
 
 
 @mutant(of=RingElection, breaks="deadlock", steps=2)
-class SleepsOn(RingElection):
+class NeverWakesUp(RingElection):
     """A process discards smaller ids, but does not become a candidate."""
 
-    def stop(self, p: Process, m: Candidate) -> None: ...
+    def discard_candidate(self, p: Process, m: Candidate) -> None: ...
 
 
 @mutant(of=RingElection, breaks="one_leader", steps=4)
-class HasTwins(RingElection):
+class DuplicateIds(RingElection):
     """Ids are not unique: two processes have the greatest one, and both become leaders."""
 
     def orders(self) -> Iterable[tuple[int, ...]]:

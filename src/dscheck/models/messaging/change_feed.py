@@ -100,7 +100,7 @@ class ChangeFeed(Model):
         return t.state != "committed" or t.number > self.place or t in self.passed_on
 
     @leads_to
-    def told(self, t: Transaction) -> tuple[bool, bool]:
+    def eventually_delivered(self, t: Transaction) -> tuple[bool, bool]:
         """Every committed row is eventually delivered."""
         return t.state == "committed", t in self.passed_on
 
@@ -115,7 +115,7 @@ class ChangeFeed(Model):
         return before(lambda: self.place) <= self.place
 
     @sometimes
-    def all_told(self) -> bool:
+    def all_delivered(self) -> bool:
         return len(self.passed_on) == self.transactions
 
     @sometimes
@@ -127,15 +127,15 @@ class ChangeFeed(Model):
 
 
 @mutant(of=ChangeFeed, breaks="nothing_missed", steps=5)
-class SkipsWhatIsNotThere(ChangeFeed):
+class SkipsOpenTransactions(ChangeFeed):
     """The reader skips every gap, and so misses a row that commits late."""
 
     def may_skip(self, gap: Transaction) -> bool:
         return gap.state != "committed"
 
 
-@mutant(of=ChangeFeed, breaks="told", steps=4)
-class WaitsForEveryNumber(ChangeFeed):
+@mutant(of=ChangeFeed, breaks="eventually_delivered", steps=4)
+class NeverSkipsGaps(ChangeFeed):
     """The reader skips no gap, and so waits forever after a rollback."""
 
     def may_skip(self, gap: Transaction) -> bool:
@@ -143,7 +143,7 @@ class WaitsForEveryNumber(ChangeFeed):
 
 
 @mutant(of=ChangeFeed, breaks="nothing_missed", steps=3)
-class StoresItsPlaceFirst(ChangeFeed):
+class SavesCursorBeforeDelivery(ChangeFeed):
     """The reader stores its cursor first, and crashes before it delivers the change."""
 
     def read(self, t: Transaction) -> None:

@@ -29,10 +29,10 @@ from dscheck import (
 )
 
 
-class Say(Message): ...
+class Post(Message): ...
 
 
-class Said(Message):
+class Deliver(Message):
     number: int
     author: Phone
 
@@ -67,24 +67,24 @@ class ChatOrdering(Model):
         require(not p.wrote)
         p.wrote = True
         p.answers = p.shown[-1] if p.shown else None
-        p.send(self.room, Say())
+        p.send(self.room, Post())
 
     @receive
-    def on_say(self, r: Room, m: Say) -> None:
+    def on_post(self, r: Room, m: Post) -> None:
         require(self.is_new(r, m))
         r.log.append(m.src)
         for p in self.all(Phone):
-            r.send(p, Said(number=len(r.log), author=m.src))
+            r.send(p, Deliver(number=len(r.log), author=m.src))
 
-    def is_new(self, r: Room, m: Say) -> bool:
+    def is_new(self, r: Room, m: Post) -> bool:
         return m.src not in r.log
 
     @receive
-    def on_said(self, p: Phone, m: Said) -> None:
+    def on_deliver(self, p: Phone, m: Deliver) -> None:
         require(self.is_next(p, m))
         self.show(p, m.author)
 
-    def is_next(self, p: Phone, m: Said) -> bool:
+    def is_next(self, p: Phone, m: Deliver) -> bool:
         return m.number == len(p.shown) + 1
 
     def show(self, p: Phone, author: Phone) -> None:
@@ -93,18 +93,18 @@ class ChatOrdering(Model):
     # -- what must hold
 
     @always
-    def question_before_answer(self, p: Phone, author: Phone) -> bool:
+    def causal_order(self, p: Phone, author: Phone) -> bool:
         if author not in p.shown or author.answers is None:
             return True
         return author.answers in p.shown[: p.shown.index(author)]
 
     @always
-    def one_order(self, a: Phone, b: Phone) -> bool:
+    def total_order(self, a: Phone, b: Phone) -> bool:
         both = min(len(a.shown), len(b.shown))
         return a.shown[:both] == b.shown[:both]
 
     @always
-    def nothing_twice(self, p: Phone, author: Phone) -> bool:
+    def no_duplicates(self, p: Phone, author: Phone) -> bool:
         return p.shown.count(author) <= 1
 
     @eventually_always
@@ -112,32 +112,32 @@ class ChatOrdering(Model):
         return author.wrote == (author in p.shown)
 
     @sometimes
-    def full(self, p: Phone) -> bool:
+    def all_shown(self, p: Phone) -> bool:
         return len(p.shown) == self.phones
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ChatOrdering, breaks="one_order", steps=6)
-class ShowsWhatComes(ChatOrdering):
+@mutant(of=ChatOrdering, breaks="total_order", steps=6)
+class ArrivalOrder(ChatOrdering):
     """A phone shows messages in order of arrival."""
 
-    def is_next(self, p: Phone, m: Said) -> bool:
+    def is_next(self, p: Phone, m: Deliver) -> bool:
         return m.author not in p.shown
 
 
-@mutant(of=ChatOrdering, breaks="question_before_answer", steps=6)
-class SortsByTheClock(ChatOrdering):
+@mutant(of=ChatOrdering, breaks="causal_order", steps=6)
+class WallClockOrder(ChatOrdering):
     """Messages are sorted by the senders' clocks, and the clock of p2 is behind that of p1."""
 
     def show(self, p: Phone, author: Phone) -> None:
         p.shown = sorted([*p.shown, author], reverse=True)
 
 
-@mutant(of=ChatOrdering, breaks="nothing_twice", steps=5)
-class TakesARepetitionForNew(ChatOrdering):
+@mutant(of=ChatOrdering, breaks="no_duplicates", steps=5)
+class NoDeduplication(ChatOrdering):
     """The server does not deduplicate by message id."""
 
-    def is_new(self, r: Room, m: Say) -> bool:
+    def is_new(self, r: Room, m: Post) -> bool:
         return len(r.log) < 2 * self.phones  # keeps the log finite

@@ -83,9 +83,9 @@ class ConsumerGroup(Model):
         """Join the new generation, and fetch the committed offset."""
         require(self.owner is c and c.generation != self.generation)
         c.generation = self.generation
-        c.position = c.committed = self.start(c)
+        c.position = c.committed = self.start_offset(c)
 
-    def start(self, c: Consumer) -> int:
+    def start_offset(self, c: Consumer) -> int:
         return self.committed
 
     @action
@@ -112,13 +112,13 @@ class ConsumerGroup(Model):
     # -- what must hold
 
     @always
-    def nothing_left_out(self, r: Record) -> bool:
+    def nothing_skipped(self, r: Record) -> bool:
         """A record below the committed offset is processed, or a consumer has yet to reach it."""
         at_it = any(c.generation > 0 and c.position <= r for c in self.all(Consumer))
         return r >= self.committed or r in self.processed or at_it
 
     @every_step
-    def never_goes_back(self) -> bool:
+    def monotonic_offset(self) -> bool:
         return before(lambda: self.committed) <= self.committed
 
     @eventually_always
@@ -133,16 +133,16 @@ class ConsumerGroup(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ConsumerGroup, breaks="never_goes_back", steps=8)
-class ListensToZombies(ConsumerGroup):
+@mutant(of=ConsumerGroup, breaks="monotonic_offset", steps=8)
+class NoZombieFencing(ConsumerGroup):
     """The coordinator accepts commits from zombie consumers of earlier generations."""
 
     def is_current(self, c: Consumer) -> bool:
         return True
 
 
-@mutant(of=ConsumerGroup, breaks="nothing_left_out", steps=3)
-class CommitsFirst(ConsumerGroup):
+@mutant(of=ConsumerGroup, breaks="nothing_skipped", steps=3)
+class CommitsBeforeProcessing(ConsumerGroup):
     """A consumer commits a record before processing it, as auto-commit can: at-most-once."""
 
     def offset(self, c: Consumer) -> int:
@@ -150,8 +150,8 @@ class CommitsFirst(ConsumerGroup):
 
 
 @mutant(of=ConsumerGroup, breaks="catches_up", steps=1)
-class BeginsAtTheEnd(ConsumerGroup):
+class ResetsToLatestOffset(ConsumerGroup):
     """Without a committed offset, a consumer starts at the end: `auto.offset.reset=latest`."""
 
-    def start(self, c: Consumer) -> int:
+    def start_offset(self, c: Consumer) -> int:
         return self.committed or self.records

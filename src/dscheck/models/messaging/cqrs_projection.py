@@ -106,11 +106,11 @@ class CqrsProjection(Model):
     # -- what must hold
 
     @always
-    def reads_own_writes(self, c: Client) -> bool:
+    def read_your_writes(self, c: Client) -> bool:
         return c.read is None or c.read >= c.wrote
 
     @every_step
-    def never_goes_back(self, c: Client) -> bool:
+    def monotonic_reads(self, c: Client) -> bool:
         """Monotonic reads: no client reads fewer comments than before."""
         seen = before(lambda: c.read)
         return seen is None or c.read is None or seen <= c.read
@@ -140,15 +140,15 @@ class CqrsProjection(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=CqrsProjection, breaks="reads_own_writes", steps=2)
-class ReadsAtOnce(CqrsProjection):
+@mutant(of=CqrsProjection, breaks="read_your_writes", steps=2)
+class NoPositionCheck(CqrsProjection):
     """A read does not wait for the projection to reach the client's last write."""
 
     def may_read(self, c: Client, t: Table) -> bool:
         return True
 
 
-@mutant(of=CqrsProjection, breaks="never_goes_back", steps=5)
+@mutant(of=CqrsProjection, breaks="monotonic_reads", steps=5)
 class RebuildsInPlace(CqrsProjection):
     """The live table is emptied and rebuilt while it serves reads."""
 
@@ -158,8 +158,8 @@ class RebuildsInPlace(CqrsProjection):
         t.place = t.comments = 0
 
 
-@mutant(of=CqrsProjection, breaks="never_goes_back", steps=5)
-class SwitchesTooSoon(CqrsProjection):
+@mutant(of=CqrsProjection, breaks="monotonic_reads", steps=5)
+class SwitchesBeforeCatchUp(CqrsProjection):
     """Readers switch to the new table before it has caught up."""
 
     def may_switch(self, old: Table, new: Table) -> bool:
@@ -167,7 +167,7 @@ class SwitchesTooSoon(CqrsProjection):
 
 
 @mutant(of=CqrsProjection, breaks="nothing_invented", steps=4)
-class StoresItsPlaceLater(CqrsProjection):
+class NonAtomicCheckpoint(CqrsProjection):
     """The log position is stored after the table: a crash in between applies an event twice."""
 
     def advance(self, t: Table) -> None:

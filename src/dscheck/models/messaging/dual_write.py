@@ -88,12 +88,12 @@ class DualWrite(Model):
         self.timed_out += 1
         if choose(("taken", "lost")) == "taken":
             self.subscriber = r
-        self.hear_nothing(r)
+        self.handle_timeout(r)
 
     def is_next(self, r: Request) -> bool:
         return bool(self.log) and self.log[0] is r
 
-    def hear_nothing(self, r: Request) -> None:
+    def handle_timeout(self, r: Request) -> None:
         """Handle a timeout by leaving the change in the log, to be retried."""
 
     # -- what must hold
@@ -104,7 +104,7 @@ class DualWrite(Model):
         return self.subscriber is not r or r.state != "rolled back"
 
     @eventually_always
-    def in_step(self) -> bool:
+    def converges(self) -> bool:
         return self.subscriber is self.database
 
     @always
@@ -119,16 +119,16 @@ class DualWrite(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=DualWrite, breaks="in_step", steps=3)
-class GivesUp(DualWrite):
+@mutant(of=DualWrite, breaks="converges", steps=3)
+class NoRetry(DualWrite):
     """After a timeout of the broker, the service logs an error and does not retry."""
 
-    def hear_nothing(self, r: Request) -> None:
+    def handle_timeout(self, r: Request) -> None:
         self.log.remove(r)
 
 
-@mutant(of=DualWrite, breaks="in_step", steps=6)
-class PublishesForItself(DualWrite):
+@mutant(of=DualWrite, breaks="converges", steps=6)
+class PublishesWithoutRelay(DualWrite):
     """Each request publishes its own change after committing, so changes can be reordered."""
 
     def is_next(self, r: Request) -> bool:
@@ -136,7 +136,7 @@ class PublishesForItself(DualWrite):
 
 
 @mutant(of=DualWrite, breaks="nothing_invented", steps=2)
-class PublishesInTheTransaction(DualWrite):
+class PublishesBeforeCommit(DualWrite):
     """The service publishes before it commits, and then the commit fails."""
 
     def begin(self, r: Request) -> None:
@@ -145,9 +145,9 @@ class PublishesInTheTransaction(DualWrite):
 
 
 @mutant(of=DualWrite, breaks="nothing_invented", steps=3)
-class TakesItBack(DualWrite):
+class RollsBackOnTimeout(DualWrite):
     """The service undoes its change after a timeout, although the broker has accepted the message."""
 
-    def hear_nothing(self, r: Request) -> None:
+    def handle_timeout(self, r: Request) -> None:
         self.log.remove(r)
         r.state, self.database = "rolled back", None

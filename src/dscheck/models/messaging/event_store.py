@@ -70,20 +70,20 @@ class EventStore(Model):
             c.answer = "seated"
         elif len(c.seated) == self.seats:
             c.answer = "full"
-        elif self.is_expected(c):
+        elif self.has_expected_version(c):
             self.events.append(c)
         c.version, c.seated = None, frozenset()
 
     def is_done(self, c: Customer) -> bool:
         return c in c.seated
 
-    def is_expected(self, c: Customer) -> bool:
+    def has_expected_version(self, c: Customer) -> bool:
         return c.version == len(self.events)
 
     # -- snapshots
 
     @action
-    def draw_snapshot(self) -> None:
+    def compute_snapshot(self) -> None:
         require(not self.drafts)
         self.drafts.append(self.seating())
 
@@ -115,15 +115,15 @@ class EventStore(Model):
 
 
 @mutant(of=EventStore, breaks="not_overbooked", steps=4)
-class AppendsAnyway(EventStore):
+class NoVersionCheck(EventStore):
     """The store does not check the expected version."""
 
-    def is_expected(self, c: Customer) -> bool:
+    def has_expected_version(self, c: Customer) -> bool:
         return True
 
 
 @mutant(of=EventStore, breaks="one_seat_each", steps=4, params={"seats": 2})
-class AsksAgain(EventStore):
+class NonIdempotentRetry(EventStore):
     """A retry appends again, without checking whether the first attempt was stored."""
 
     def is_done(self, c: Customer) -> bool:
@@ -131,7 +131,7 @@ class AsksAgain(EventStore):
 
 
 @mutant(of=EventStore, breaks="not_overbooked", steps=6)
-class DatesTheSnapshotLate(EventStore):
+class WrongSnapshotVersion(EventStore):
     """A snapshot gets the version at which it is written, so the events in between are skipped."""
 
     def write_snapshot(self) -> None:

@@ -76,7 +76,7 @@ class FeedFanout(Model):
         p.state = "deleted"
 
     @action(fair=False)
-    def cross_the_limit(self) -> None:
+    def toggle_celebrity(self) -> None:
         """Cross the celebrity threshold, in either direction."""
         self.famous = not self.famous
 
@@ -90,7 +90,7 @@ class FeedFanout(Model):
         r.feed.update(p for p in self.all(Post) if p.state == "published" and not p.pulled)
 
     @action(fair=False)
-    def turn_away(self, r: Reader) -> None:
+    def unfollow(self, r: Reader) -> None:
         """Unfollow the author."""
         require(r.follows)
         r.follows, r.feed = False, set()
@@ -106,9 +106,9 @@ class FeedFanout(Model):
         return r.follows
 
     def sees(self, r: Reader, p: Post) -> bool:
-        return self.is_there(p) and (p in r.feed or (r.follows and self.is_pulled(p)))
+        return self.is_visible(p) and (p in r.feed or (r.follows and self.is_pulled(p)))
 
-    def is_there(self, p: Post) -> bool:
+    def is_visible(self, p: Post) -> bool:
         return p.state == "published"
 
     def is_pulled(self, p: Post) -> bool:
@@ -141,7 +141,7 @@ class FeedFanout(Model):
 
 
 @mutant(of=FeedFanout, breaks="complete", steps=4)
-class AsksWhoIsFamousNow(FeedFanout):
+class PullsOnlyCurrentCelebrities(FeedFanout):
     """Readers pull only from current celebrities, so a former celebrity's posts disappear."""
 
     def is_pulled(self, p: Post) -> bool:
@@ -149,7 +149,7 @@ class AsksWhoIsFamousNow(FeedFanout):
 
 
 @mutant(of=FeedFanout, breaks="only_followers_see", steps=4)
-class PushesToWhoHasLeft(FeedFanout):
+class PushesAfterUnfollow(FeedFanout):
     """The worker pushes to a reader who has unfollowed since the post was published."""
 
     def may_push(self, r: Reader) -> bool:
@@ -157,8 +157,8 @@ class PushesToWhoHasLeft(FeedFanout):
 
 
 @mutant(of=FeedFanout, breaks="deleted_is_gone", steps=3)
-class ShowsCopies(FeedFanout):
+class FeedStoresCopies(FeedFanout):
     """A feed stores copies of posts, and still shows a deleted one."""
 
-    def is_there(self, p: Post) -> bool:
+    def is_visible(self, p: Post) -> bool:
         return p.state != "draft"

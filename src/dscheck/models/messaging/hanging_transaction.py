@@ -117,15 +117,15 @@ class HangingTransaction(Model):
         if self.state == "committed":
             p.committed |= p.undecided
         p.undecided = set()
-        self.close(p)
+        self.clear_verification(p)
 
-    def close(self, p: Partition) -> None:
+    def clear_verification(self, p: Partition) -> None:
         p.epoch = 0
 
     # -- partitions
 
     @action
-    def take_part(self, p: Partition) -> None:
+    def add_partition(self, p: Partition) -> None:
         """Verify the transaction with the coordinator, and add the partition to it."""
         require(self.state == "open" and p.epoch != self.epoch)
         p.epoch = self.epoch
@@ -133,16 +133,16 @@ class HangingTransaction(Model):
 
     @receive
     def on_record(self, p: Partition, m: Record) -> None:
-        require(self.takes(p, m))
+        require(self.accepts(p, m))
         p.undecided.add(m.epoch)
 
-    def takes(self, p: Partition, m: Record) -> bool:
+    def accepts(self, p: Partition, m: Record) -> bool:
         return p.epoch == m.epoch
 
     # -- what must hold
 
     @always
-    def shows_only_what_is_committed(self, p: Partition, e: Epoch) -> bool:
+    def read_committed(self, p: Partition, e: Epoch) -> bool:
         return e not in p.committed or e in self.committed
 
     @always
@@ -151,11 +151,11 @@ class HangingTransaction(Model):
         return e not in self.committed or e not in p.sent or e in p.undecided or e in p.committed
 
     @always_eventually
-    def consumers_go_on(self, p: Partition) -> bool:
+    def no_hanging_transaction(self, p: Partition) -> bool:
         return not p.undecided
 
     @sometimes
-    def shows(self, p: Partition, e: Epoch) -> bool:
+    def record_is_visible(self, p: Partition, e: Epoch) -> bool:
         return e in p.committed
 
     @sometimes
@@ -167,44 +167,44 @@ class HangingTransaction(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=HangingTransaction, breaks="consumers_go_on", steps=5, params={"transactions": 1})
-class AsksNobody(HangingTransaction):
+@mutant(of=HangingTransaction, breaks="no_hanging_transaction", steps=5, params={"transactions": 1})
+class NoVerification(HangingTransaction):
     """Partitions do not verify transactions, and accept a record even after the marker."""
 
     def write(self, producer: Producer, p: Partition) -> None:
         super().write(producer, p)
         self.taking_part.add(p)
 
-    def takes(self, p: Partition, m: Record) -> bool:
+    def accepts(self, p: Partition, m: Record) -> bool:
         return True
 
 
-@mutant(of=HangingTransaction, breaks="shows_only_what_is_committed", steps=8)
-class HasOneEpochForAll(HangingTransaction):
+@mutant(of=HangingTransaction, breaks="read_committed", steps=8)
+class NoEpochBump(HangingTransaction):
     """Transactions share an epoch, so a late record of an aborted one is committed with the next."""
 
-    def takes(self, p: Partition, m: Record) -> bool:
+    def accepts(self, p: Partition, m: Record) -> bool:
         return p.epoch > 0
 
 
-@mutant(of=HangingTransaction, breaks="consumers_go_on", steps=6, params={"transactions": 1})
-class RemembersTheAnswer(HangingTransaction):
+@mutant(of=HangingTransaction, breaks="no_hanging_transaction", steps=6, params={"transactions": 1})
+class StaleVerification(HangingTransaction):
     """A partition keeps its verification after the marker, and accepts a late record."""
 
-    def close(self, p: Partition) -> None:
+    def clear_verification(self, p: Partition) -> None:
         pass
 
 
 @mutant(of=HangingTransaction, breaks="nothing_is_missing", steps=3)
-class CommitsBeforeItsRecordsAreThere(HangingTransaction):
+class CommitsBeforeFlush(HangingTransaction):
     """The producer commits without waiting for its records to be acknowledged."""
 
     def may_commit(self) -> bool:
         return True
 
 
-@mutant(of=HangingTransaction, breaks="consumers_go_on", steps=4)
-class HasNoTimeout(HangingTransaction):
+@mutant(of=HangingTransaction, breaks="no_hanging_transaction", steps=4)
+class NoTransactionTimeout(HangingTransaction):
     """There is no transaction timeout, so a crashed producer blocks consumers forever."""
 
     @action(fair=False)

@@ -102,13 +102,13 @@ class IdempotentReceiver(Model):
     def on_order(self, r: Receiver, m: Order) -> None:
         if self.is_new(r, m.number):
             r.effects[m.number] += 1
-            self.remember(r, m.number)  # in the same transaction
+            self.mark_processed(r, m.number)  # in the same transaction
         r.reply(m, Done(number=m.number))
 
     def is_new(self, r: Receiver, number: Number) -> bool:
         return number > r.latest - self.window and number not in r.remembered
 
-    def remember(self, r: Receiver, number: Number) -> None:
+    def mark_processed(self, r: Receiver, number: Number) -> None:
         r.remembered.add(number)
         r.latest = max(r.latest, number)
         r.remembered -= set(range(1, r.latest - self.window + 1))
@@ -116,7 +116,7 @@ class IdempotentReceiver(Model):
     # -- what must hold
 
     @always
-    def nothing_twice(self, r: Receiver, number: Number) -> bool:
+    def no_duplicates(self, r: Receiver, number: Number) -> bool:
         return r.effects[number] <= 1
 
     @always
@@ -125,7 +125,7 @@ class IdempotentReceiver(Model):
         return number not in s.answered or r.effects[number] > 0
 
     @eventually
-    def all_answered(self, s: Sender) -> bool:
+    def all_acknowledged(self, s: Sender) -> bool:
         return len(s.answered) == self.orders
 
     @always
@@ -141,8 +141,8 @@ class IdempotentReceiver(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=IdempotentReceiver, breaks="nothing_twice", steps=6, params={"window": 1})
-class ForgetsTooSoon(IdempotentReceiver):
+@mutant(of=IdempotentReceiver, breaks="no_duplicates", steps=6, params={"window": 1})
+class AcceptsBelowWindow(IdempotentReceiver):
     """The receiver treats numbers below its window as new, and processes a late duplicate."""
 
     def is_new(self, r: Receiver, number: Number) -> bool:
@@ -150,7 +150,7 @@ class ForgetsTooSoon(IdempotentReceiver):
 
 
 @mutant(of=IdempotentReceiver, breaks="nothing_lost", steps=5, params={"window": 1})
-class RunsAhead(IdempotentReceiver):
+class SenderExceedsWindow(IdempotentReceiver):
     """The sender exceeds the window, so an overtaken order is discarded as a duplicate."""
 
     def may_send(self, s: Sender, number: Number) -> bool:
@@ -164,15 +164,15 @@ class ForgetfulReceiver(Receiver):
     remembered: set[Number] = volatile(set())
 
 
-@mutant(of=IdempotentReceiver, breaks="nothing_twice", steps=4)
-class RemembersInMemory(IdempotentReceiver):
+@mutant(of=IdempotentReceiver, breaks="no_duplicates", steps=4)
+class VolatileWindow(IdempotentReceiver):
     """The receiver loses its deduplication window in a crash."""
 
     receiver_class = ForgetfulReceiver
 
 
-@mutant(of=IdempotentReceiver, breaks="all_answered", steps=5, params={"orders": 1})
-class IgnoresDuplicates(IdempotentReceiver):
+@mutant(of=IdempotentReceiver, breaks="all_acknowledged", steps=5, params={"orders": 1})
+class NoAckForDuplicates(IdempotentReceiver):
     """Duplicates are not acknowledged: if the first acknowledgement is lost, retries never end."""
 
     def on_order(self, r: Receiver, m: Order) -> None:

@@ -77,13 +77,13 @@ class KafkaReplication(Model):
         return all(b.fetches and len(b.log) >= records for b in self.in_sync)
 
     @action
-    def drop(self, f: Broker) -> None:
+    def shrink_isr(self, f: Broker) -> None:
         """Shrink the ISR by a lagging follower."""
         require(not f.leads and f in self.in_sync)
         self.in_sync.remove(f)
 
     @action
-    def take_back(self, f: Broker, leader: Broker) -> None:
+    def expand_isr(self, f: Broker, leader: Broker) -> None:
         """Expand the ISR by a follower that has caught up."""
         require(leader.leads and f not in self.in_sync and f.fetches and self.has_caught_up(f, leader))
         self.in_sync.add(f)
@@ -108,11 +108,11 @@ class KafkaReplication(Model):
     @action
     def truncate(self, f: Broker, leader: Broker) -> None:
         require(leader.leads and not f.fetches)
-        f.log = f.log[: self.shared(f, leader)]
+        f.log = f.log[: self.truncation_offset(f, leader)]
         f.high_watermark = min(f.high_watermark, len(f.log))
         f.fetches = True
 
-    def shared(self, f: Broker, leader: Broker) -> int:
+    def truncation_offset(self, f: Broker, leader: Broker) -> int:
         """Return the length of the common prefix: the end of the latest epoch that both logs have."""
         latest = max(set(f.log) & set(leader.log), default=0)
         return min(f.end_of(latest), leader.end_of(latest))
@@ -154,20 +154,20 @@ class KafkaReplication(Model):
 class TruncatesToTheHighWatermark(KafkaReplication):
     """A follower truncates to its own high watermark, as before KIP-101."""
 
-    def shared(self, f: Broker, leader: Broker) -> int:
+    def truncation_offset(self, f: Broker, leader: Broker) -> int:
         return f.high_watermark
 
 
 @mutant(of=KafkaReplication, breaks="replicas_agree", steps=7, params={"brokers": 2})
-class AsksOnlyOnce(KafkaReplication):
+class ChecksOnlyLatestEpoch(KafkaReplication):
     """A follower requests only its latest epoch, which the leader may lack, as before KIP-279."""
 
-    def shared(self, f: Broker, leader: Broker) -> int:
+    def truncation_offset(self, f: Broker, leader: Broker) -> int:
         return min(len(f.log), leader.end_of(max(f.log, default=0)))
 
 
 @mutant(of=KafkaReplication, breaks="nothing_lost", steps=8)
-class TakesBackTooSoon(KafkaReplication):
+class EarlyIsrExpansion(KafkaReplication):
     """A follower rejoins the ISR at a new leader's lagging high watermark, as before KAFKA-7128."""
 
     def has_caught_up(self, f: Broker, leader: Broker) -> bool:
@@ -175,7 +175,7 @@ class TakesBackTooSoon(KafkaReplication):
 
 
 @mutant(of=KafkaReplication, breaks="nothing_lost", steps=4, params={"brokers": 2})
-class ElectsAnybody(KafkaReplication):
+class UncleanLeaderElection(KafkaReplication):
     """A replica outside the ISR may become the leader: `unclean.leader.election.enable`."""
 
     def may_lead(self, b: Broker) -> bool:
@@ -183,7 +183,7 @@ class ElectsAnybody(KafkaReplication):
 
 
 @mutant(of=KafkaReplication, breaks="nothing_lost", steps=3, params={"brokers": 2})
-class CommitsAlone(KafkaReplication):
+class LeaderOnlyAcks(KafkaReplication):
     """A record is acknowledged as soon as the leader has it: `acks=1`."""
 
     def is_replicated(self, records: int) -> bool:

@@ -80,7 +80,7 @@ class NotificationDedup(Model):
         return p
 
     @action
-    def note(self, w: Worker, p: Parcel) -> None:
+    def mark_sent(self, w: Worker, p: Parcel) -> None:
         require(w.parcel is p and w.sent)
         p.noted = True
         w.parcel, w.sent = None, False
@@ -88,7 +88,7 @@ class NotificationDedup(Model):
     # -- what must hold
 
     @always
-    def nothing_twice(self, p: Parcel) -> bool:
+    def no_duplicates(self, p: Parcel) -> bool:
         return p.told <= 1
 
     @eventually
@@ -96,7 +96,7 @@ class NotificationDedup(Model):
         return p.told > 0
 
     @sometimes
-    def all_noted(self) -> bool:
+    def all_marked_sent(self) -> bool:
         return all(p.noted for p in self.all(Parcel))
 
 
@@ -104,7 +104,7 @@ class NotificationDedup(Model):
 
 
 @mutant(of=NotificationDedup, breaks="nothing_lost", steps=2, params={"parcels": 1})
-class NotesFirst(NotificationDedup):
+class MarksBeforeSending(NotificationDedup):
     """A worker marks the message as sent before sending it, so a crash in between loses it."""
 
     def take(self, w: Worker, p: Parcel) -> None:
@@ -112,8 +112,8 @@ class NotesFirst(NotificationDedup):
         p.noted = True
 
 
-@mutant(of=NotificationDedup, breaks="nothing_twice", steps=4)
-class LooksAtItsNotes(NotificationDedup):
+@mutant(of=NotificationDedup, breaks="no_duplicates", steps=4)
+class NoIdempotencyKey(NotificationDedup):
     """Without keys at the provider, workers rely on the mark, which is set only after sending."""
 
     def is_new(self, p: Parcel) -> bool:
@@ -121,15 +121,15 @@ class LooksAtItsNotes(NotificationDedup):
 
 
 @mutant(of=NotificationDedup, breaks="nothing_lost", steps=6)
-class OneKeyForAPerson(NotificationDedup):
+class KeyPerRecipient(NotificationDedup):
     """The key identifies the recipient, so the notification of a second parcel is dropped."""
 
     def key(self, p: Parcel) -> Parcel:
         return self.all(Parcel)[0]
 
 
-@mutant(of=NotificationDedup, breaks="nothing_twice", steps=3)
-class TriesAnotherWay(NotificationDedup):
+@mutant(of=NotificationDedup, breaks="no_duplicates", steps=3)
+class FallbackOnTimeout(NotificationDedup):
     """After a timeout of the provider, the worker falls back to email, and both messages arrive."""
 
     @action(fair=False)

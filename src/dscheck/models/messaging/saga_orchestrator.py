@@ -85,7 +85,7 @@ class SagaOrchestrator(Model):
     def on_forward(self, s: Service, m: Forward) -> None:
         if self.is_new(s):
             s.part = choose(("done", "undone"))
-        self.tell(s)
+        self.send_outcome(s)
 
     def is_new(self, s: Service) -> bool:
         return s.part == "open"
@@ -93,9 +93,9 @@ class SagaOrchestrator(Model):
     @receive
     def on_back(self, s: Service, m: Back) -> None:
         s.part = "undone"
-        self.tell(s)
+        self.send_outcome(s)
 
-    def tell(self, s: Service) -> None:
+    def send_outcome(self, s: Service) -> None:
         """Report the outcome to the orchestrator or, in a choreography, to the next service."""
         message, step = (Forward(), 1) if s.part == "done" else (Back(), -1)
         at = self.row.index(s) + step
@@ -105,14 +105,14 @@ class SagaOrchestrator(Model):
             s.send(self.row[at], message)
 
     @action
-    def tell_again(self, s: Service) -> None:
+    def resend_outcome(self, s: Service) -> None:
         require(s.part != "open")
-        self.tell(s)
+        self.send_outcome(s)
 
     # -- the shop
 
     @action
-    def ask(self, shop: Shop, s: Service) -> None:
+    def send_command(self, shop: Shop, s: Service) -> None:
         """Send or retry the current command."""
         require(shop.turn == self.row.index(s))
         shop.send(s, Back() if shop.goes_back else Forward())
@@ -131,7 +131,7 @@ class SagaOrchestrator(Model):
     # -- what must hold
 
     @always
-    def knows_how_far_it_got(self, shop: Shop, s: Service) -> bool:
+    def log_is_accurate(self, shop: Shop, s: Service) -> bool:
         """The orchestrator's log is accurate for every service but the current one."""
         place = self.row.index(s)
         return shop.turn in (None, place) or (s.part == "done") == (place < shop.turn)
@@ -145,7 +145,7 @@ class SagaOrchestrator(Model):
         return all(s.part == "done" for s in self.row)
 
     @sometimes
-    def undoes(self, s: Service) -> bool:
+    def compensates(self, s: Service) -> bool:
         return s.part == "undone" and self.in_flight(Back, dst=s) != set()
 
 
@@ -153,10 +153,10 @@ class SagaOrchestrator(Model):
 
 
 @mutant(of=SagaOrchestrator, breaks="all_or_nothing", steps=2, params={"choreography": True})
-class TellsItOnce(SagaOrchestrator):
+class NoRetry(SagaOrchestrator):
     """Events are not retried: when one is lost, the saga is stuck, and no service detects it."""
 
-    tell_again = None  # type: ignore[assignment]
+    resend_outcome = None  # type: ignore[assignment]
 
 
 class ForgetfulShop(Shop):
@@ -164,22 +164,22 @@ class ForgetfulShop(Shop):
 
 
 @mutant(of=SagaOrchestrator, breaks="all_or_nothing", steps=5)
-class KeepsItsPlaceInMemory(SagaOrchestrator):
+class VolatileSagaLog(SagaOrchestrator):
     """The orchestrator's progress is volatile, so a crash abandons the order."""
 
     shop = ForgetfulShop
 
 
-@mutant(of=SagaOrchestrator, breaks="knows_how_far_it_got", steps=5)
-class CountsAnswers(SagaOrchestrator):
+@mutant(of=SagaOrchestrator, breaks="log_is_accurate", steps=5)
+class NoSenderCheck(SagaOrchestrator):
     """The orchestrator does not check a reply's sender, so a duplicate skips a service."""
 
     def is_awaited(self, shop: Shop, m: Forward | Back) -> bool:
         return shop.turn in range(self.services)
 
 
-@mutant(of=SagaOrchestrator, breaks="knows_how_far_it_got", steps=5)
-class ForgetsThatItRefused(SagaOrchestrator):
+@mutant(of=SagaOrchestrator, breaks="log_is_accurate", steps=5)
+class RefusalNotFinal(SagaOrchestrator):
     """A refusal is not final: a declined card is charged when the request arrives again."""
 
     def is_new(self, s: Service) -> bool:
@@ -187,7 +187,7 @@ class ForgetsThatItRefused(SagaOrchestrator):
 
 
 @mutant(of=SagaOrchestrator, breaks="all_or_nothing", steps=6, params={"choreography": True})
-class TriesAgainAfterARefund(SagaOrchestrator):
+class CompensationNotFinal(SagaOrchestrator):
     """A refunded order looks like a new one, so it is charged and refunded again forever."""
 
     def on_back(self, s: Service, m: Back) -> None:

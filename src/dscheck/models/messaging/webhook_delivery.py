@@ -4,7 +4,7 @@ A webhook is retried until it is acknowledged, so events arrive late, twice and 
 carries the version of the order, and the endpoint ignores older versions. It acknowledges an event only after
 storing it, and processes it later.
 
-The endpoint also verifies signatures, so forged events have no effect, and appear only in `TrustsEverybody`.
+The endpoint also verifies signatures, so forged events have no effect, and appear only in `NoSignatureCheck`.
 There is one order, and retries never end.
 """
 
@@ -82,7 +82,7 @@ class WebhookDelivery(Model):
         s.version += 1
 
     @action
-    def tell(self, s: Service, version: Version) -> None:
+    def send_event(self, s: Service, version: Version) -> None:
         """Send or retry an event."""
         require(version <= s.version and version not in s.answered)
         s.send(self.endpoint, Changed(version=version))
@@ -102,20 +102,20 @@ class WebhookDelivery(Model):
     def work(self, e: Endpoint, version: Version) -> None:
         require(version in e.inbox)
         e.inbox.remove(version)
-        if self.is_news(e, version):
+        if self.is_newer(e, version):
             e.known = version
 
-    def is_news(self, e: Endpoint, version: Version) -> bool:
+    def is_newer(self, e: Endpoint, version: Version) -> bool:
         return version > e.known
 
     # -- what must hold
 
     @eventually_always
-    def in_step(self, s: Service, e: Endpoint) -> bool:
+    def converges(self, s: Service, e: Endpoint) -> bool:
         return e.known == s.version
 
     @every_step
-    def never_goes_back(self, e: Endpoint) -> bool:
+    def monotonic_versions(self, e: Endpoint) -> bool:
         return before(lambda: e.known) <= e.known
 
     @always
@@ -123,7 +123,7 @@ class WebhookDelivery(Model):
         return e.known <= s.version
 
     @sometimes
-    def hears_old_news(self, e: Endpoint, version: Version) -> bool:
+    def receives_stale_event(self, e: Endpoint, version: Version) -> bool:
         return version in e.inbox and version <= e.known
 
     @sometimes
@@ -134,11 +134,11 @@ class WebhookDelivery(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=WebhookDelivery, breaks="never_goes_back", steps=8)
-class BelievesTheLastToCome(WebhookDelivery):
+@mutant(of=WebhookDelivery, breaks="monotonic_versions", steps=8)
+class NoVersionCheck(WebhookDelivery):
     """The endpoint ignores versions, so "paid" can overwrite "shipped"."""
 
-    def is_news(self, e: Endpoint, version: Version) -> bool:
+    def is_newer(self, e: Endpoint, version: Version) -> bool:
         return True
 
 
@@ -148,15 +148,15 @@ class HastyEndpoint(Endpoint):
     inbox: set[Version] = volatile(set())
 
 
-@mutant(of=WebhookDelivery, breaks="in_step", steps=5)
-class AnswersFirst(WebhookDelivery):
+@mutant(of=WebhookDelivery, breaks="converges", steps=5)
+class AcksBeforeStoring(WebhookDelivery):
     """The endpoint acknowledges before storing the event, so a crash loses it."""
 
     endpoint_class = HastyEndpoint
 
 
-@mutant(of=WebhookDelivery, breaks="in_step", steps=2)
-class GivesUp(WebhookDelivery):
+@mutant(of=WebhookDelivery, breaks="converges", steps=2)
+class StopsRetrying(WebhookDelivery):
     """The service stops retrying, and the endpoint never polls for what it missed."""
 
     @action(fair=False)
@@ -166,7 +166,7 @@ class GivesUp(WebhookDelivery):
 
 
 @mutant(of=WebhookDelivery, breaks="nothing_invented", steps=2)
-class TrustsEverybody(WebhookDelivery):
+class NoSignatureCheck(WebhookDelivery):
     """The endpoint does not verify signatures, and accepts a forged event."""
 
     forgeries: int = param(1, "forged events", least=0)

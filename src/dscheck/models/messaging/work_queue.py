@@ -75,19 +75,19 @@ class WorkQueue(Model):
     def take(self, w: Worker, j: Job) -> None:
         require(w.job is None and j.state == "waiting" and j.tries < self.tries)
         w.job, j.state = j, "hidden"
-        self.count(j)
+        self.count_delivery(j)
 
-    def count(self, j: Job) -> None:
+    def count_delivery(self, j: Job) -> None:
         j.tries += 1
 
     @action
-    def come_back(self, j: Job) -> None:
+    def visibility_timeout(self, j: Job) -> None:
         """Expire the visibility timeout. The worker is dead or slow."""
         require(j.state == "hidden")
         j.state = "waiting"
 
     @action
-    def set_aside(self, j: Job) -> None:
+    def dead_letter(self, j: Job) -> None:
         """Move the job to the dead-letter queue."""
         require(j.state == "waiting" and j.tries == self.tries)
         j.state = "set aside"
@@ -126,7 +126,7 @@ class WorkQueue(Model):
         return j.state != "deleted" or j.effects > 0 or any(w.job is j for w in self.all(Worker))
 
     @always
-    def nothing_twice(self, j: Job) -> bool:
+    def no_duplicates(self, j: Job) -> bool:
         return j.effects <= 1
 
     @eventually
@@ -134,7 +134,7 @@ class WorkQueue(Model):
         return j.state in ("deleted", "set aside")
 
     @always
-    def gets_its_tries(self, j: Job) -> bool:
+    def respects_delivery_limit(self, j: Job) -> bool:
         """A job is dead-lettered after exactly `tries` deliveries."""
         return j.tries == self.tries if j.state == "set aside" else j.tries <= self.tries
 
@@ -152,7 +152,7 @@ class WorkQueue(Model):
 
 
 @mutant(of=WorkQueue, breaks="nothing_lost", steps=2)
-class AcknowledgesFirst(WorkQueue):
+class AcksBeforeProcessing(WorkQueue):
     """A job is deleted on delivery, as with automatic acknowledgement."""
 
     def take(self, w: Worker, j: Job) -> None:
@@ -160,8 +160,8 @@ class AcknowledgesFirst(WorkQueue):
         j.state = "deleted"
 
 
-@mutant(of=WorkQueue, breaks="nothing_twice", steps=5)
-class TrustsTheTimeout(WorkQueue):
+@mutant(of=WorkQueue, breaks="no_duplicates", steps=5)
+class NonIdempotentJobs(WorkQueue):
     """Jobs are not idempotent, so a redelivery to a second worker repeats the effect."""
 
     def is_new(self, j: Job) -> bool:
@@ -169,8 +169,8 @@ class TrustsTheTimeout(WorkQueue):
 
 
 @mutant(of=WorkQueue, breaks="settled", steps=3, params={"pool": 1})
-class HasNoDeadLetters(WorkQueue):
+class NoDeadLetterQueue(WorkQueue):
     """Deliveries are not counted, so a poison message crashes workers forever."""
 
-    def count(self, j: Job) -> None:
+    def count_delivery(self, j: Job) -> None:
         pass

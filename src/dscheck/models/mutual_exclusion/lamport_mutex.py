@@ -65,7 +65,7 @@ class LamportMutex(Model):
         self.make(Process, self.nodes, "p")
 
     @action
-    def ask(self, p: Process) -> None:
+    def request(self, p: Process) -> None:
         require(not p.requests[p] and p.asked < self.turns)
         p.asked += 1
         p.requests[p] = p.clock
@@ -74,10 +74,10 @@ class LamportMutex(Model):
     @receive
     def on_request(self, p: Process, m: Request) -> None:
         p.requests[m.src] = m.time
-        self.advance(p, m.time)
+        self.advance_clock(p, m.time)
         p.reply(m, Reply())
 
-    def advance(self, p: Process, time: int) -> None:
+    def advance_clock(self, p: Process, time: int) -> None:
         """Advance the Lamport clock past the message's timestamp."""
         p.clock = max(p.clock, time) + 1
 
@@ -88,10 +88,10 @@ class LamportMutex(Model):
     @action
     def enter(self, p: Process) -> None:
         require(p.requests[p] and not p.is_critical)
-        require(self.has_heard_enough(p) and all(self.precedes(p, q) for q in p.peers))
+        require(self.has_all_replies(p) and all(self.precedes(p, q) for q in p.peers))
         p.is_critical = True
 
-    def has_heard_enough(self, p: Process) -> bool:
+    def has_all_replies(self, p: Process) -> bool:
         """Require all acknowledgements. By FIFO, every earlier request has then arrived."""
         return len(p.replies) == len(p.peers)
 
@@ -129,7 +129,7 @@ class LamportMutex(Model):
         return p.asked == self.turns and not p.requests[p]
 
     @sometimes
-    def asks_at_the_same_time(self, p: Process, q: Process) -> bool:
+    def timestamps_tie(self, p: Process, q: Process) -> bool:
         return p is not q and p.is_critical and p.requests[p] == q.requests[q]
 
 
@@ -137,25 +137,25 @@ class LamportMutex(Model):
 
 
 @mutant(of=LamportMutex, breaks="first_come_first_served", steps=5)
-class TakesAnyOrder(LamportMutex):
+class NonFifoChannels(LamportMutex):
     """Channels are not FIFO: a reply overtakes a request, or a request overtakes a release."""
 
     network = "set"
 
 
 @mutant(of=LamportMutex, breaks="first_come_first_served", steps=3)
-class DoesNotWait(LamportMutex):
+class EntersWithoutReplies(LamportMutex):
     """A process enters without waiting for acknowledgements."""
 
-    def has_heard_enough(self, p: Process) -> bool:
+    def has_all_replies(self, p: Process) -> bool:
         return True
 
 
 @mutant(of=LamportMutex, breaks="first_come_first_served", steps=5)
-class IgnoresOthersClocks(LamportMutex):
+class NoClockUpdate(LamportMutex):
     """A process does not advance its clock when it receives a request."""
 
-    def advance(self, p: Process, time: int) -> None: ...
+    def advance_clock(self, p: Process, time: int) -> None: ...
 
 
 @mutant(of=LamportMutex, breaks="first_come_first_served", steps=6)
@@ -176,7 +176,7 @@ class ReleasesTooEarly(LamportMutex):
 
 
 @mutant(of=LamportMutex, breaks="deadlock", steps=6)
-class NobodyWinsTies(LamportMutex):
+class BothLoseTies(LamportMutex):
     """There is no tie-break: with equal timestamps, each process waits for the other."""
 
     def precedes(self, p: Process, q: Process) -> bool:

@@ -66,14 +66,14 @@ class Peterson(Model):
         p.at, p.flag = "announcing", p.level
 
     @action
-    def give_way(self, p: Process) -> None:
+    def become_victim(self, p: Process) -> None:
         """Become the victim of this level."""
         require(p.at == "announcing")
         p.at, p.passed = "waiting", 0
         self.last[p.level] = p
 
     @action
-    def pass_by(self, p: Process) -> None:
+    def check_flag(self, p: Process) -> None:
         """Read the flags one at a time, including its own."""
         require(p.at == "waiting" and p.passed < self.nodes)
         other = self.processes[p.passed]
@@ -86,10 +86,10 @@ class Peterson(Model):
     @action
     def climb(self, p: Process) -> None:
         """Advance when all others are at lower levels, or when another process has become the victim."""
-        require(p.at == "waiting" and (p.passed == self.nodes or self.is_relieved(p)))
+        require(p.at == "waiting" and (p.passed == self.nodes or self.is_no_longer_victim(p)))
         p.at, p.level = "climbing", Level(p.level + 1)
 
-    def is_relieved(self, p: Process) -> bool:
+    def is_no_longer_victim(self, p: Process) -> bool:
         return self.last[p.level] is not p
 
     @action
@@ -128,20 +128,20 @@ class Peterson(Model):
         return 1 <= p.flag == p.level < self.nodes
 
     @lemma
-    def last_to_come_waits(self, p: Process, q: Process) -> bool:
+    def victim_waits(self, p: Process, q: Process) -> bool:
         """With two processes: if one can enter, the other cannot, and is the victim if it waits."""
-        if self.nodes > 2 or p is q or not self.is_free(p, q):
+        if self.nodes > 2 or p is q or not self.has_passed(p, q):
             return True
-        return not self.is_free(q, p) and (q.at != "waiting" or self.last[Level(1)] is q)
+        return not self.has_passed(q, p) and (q.at != "waiting" or self.last[Level(1)] is q)
 
-    def is_free(self, p: Process, other: Process) -> bool:
+    def has_passed(self, p: Process, other: Process) -> bool:
         """Return whether `other` can no longer keep `p` out of the critical section."""
         if p.at == "waiting":
             return p.passed > self.processes.index(other)
         return p.at == "critical" or (p.at == "climbing" and p.level == self.nodes)
 
     @ends
-    def never(self) -> bool:
+    def deadlock_free(self) -> bool:
         """Deadlock freedom: no state is terminal."""
         return False
 
@@ -164,10 +164,10 @@ class Peterson(Model):
 
 
 @mutant(of=Peterson, breaks="mutual_exclusion", steps=12)
-class GivesWayFirst(Peterson):
+class WritesVictimBeforeFlag(Peterson):
     """A process writes the victim before its flag, so another can pass without seeing it."""
 
-    def give_way(self, p: Process) -> None:
+    def become_victim(self, p: Process) -> None:
         require(p.at == "climbing" and p.level < self.nodes)
         p.at, p.passed = "announcing", 0
         self.last[p.level] = p
@@ -178,15 +178,15 @@ class GivesWayFirst(Peterson):
 
 
 @mutant(of=Peterson, breaks="deadlock", steps=7)
-class NeverRelieved(Peterson):
+class IgnoresVictim(Peterson):
     """A process ignores the victim, and waits until all others are at lower levels."""
 
-    def is_relieved(self, p: Process) -> bool:
+    def is_no_longer_victim(self, p: Process) -> bool:
         return False
 
 
 @mutant(of=Peterson, breaks="mutual_exclusion", steps=12)
-class PassesItsEquals(Peterson):
+class PassesSameLevel(Peterson):
     """A process passes another at its own level: the first seeded error of BEEM's model."""
 
     def is_below(self, other: Process, p: Process) -> bool:

@@ -48,13 +48,13 @@ class Held(NamedTuple):
 NOTHING = Held(Stamp(0, 0), None)
 
 
-class Ask(Message):
+class Query(Message):
     """The request of the query phase."""
 
     turn: int
 
 
-class Tell(Message):
+class TaggedValue(Message):
     turn: int
     held: Held
 
@@ -109,41 +109,43 @@ class ReplicatedRegister(Model):
 
     @action
     def begin(self, c: Client) -> None:
-        require(c.phase == "idle" and c.turn < self.turns(c))
+        require(c.phase == "idle" and c.turn < self.operation_count(c))
         if isinstance(c, Writer):
-            invoke(c, "write", self.word(c, c.turn + 1))
+            invoke(c, "write", self.value_to_write(c, c.turn + 1))
         else:
             invoke(c, "read")
         c.turn += 1
         c.phase = "ask"
         for s in self.replicas:
-            c.send(s, Ask(turn=c.turn))
+            c.send(s, Query(turn=c.turn))
 
-    def turns(self, c: Client) -> int:
+    def operation_count(self, c: Client) -> int:
         """Return the number of operations of a client."""
         return self.writes if isinstance(c, Writer) else self.reads
 
-    def word(self, c: Writer, turn: int) -> str:
+    def value_to_write(self, c: Writer, turn: int) -> str:
         """Return the value of a write: the writer's letter and the operation's number."""
         return chr(ord("A") + self.authors.index(c)) + str(turn)
 
     @receive
-    def on_tell(self, c: Client, m: Tell) -> None:
+    def on_tagged_value(self, c: Client, m: TaggedValue) -> None:
         require(c.phase == "ask" and m.turn == c.turn)
         c.newest = max(c.newest, m.held)
         c.heard.add(m.src)
-        if self.is_enough(c):
+        if self.has_quorum(c):
             c.heard = set()
-            self.decide(c)
+            self.finish_query(c)
 
-    def is_enough(self, c: Client) -> bool:
+    def has_quorum(self, c: Client) -> bool:
         """Return whether a quorum has replied."""
         return self.is_majority(c.heard, Server)
 
-    def decide(self, c: Client) -> None:
+    def finish_query(self, c: Client) -> None:
         """End the query phase; a writer picks the next timestamp."""
         if isinstance(c, Writer):
-            c.newest = Held(Stamp(c.newest.stamp.time + 1, 1 + self.authors.index(c)), self.word(c, c.turn))
+            c.newest = Held(
+                Stamp(c.newest.stamp.time + 1, 1 + self.authors.index(c)), self.value_to_write(c, c.turn)
+            )
         self.store(c)
 
     def store(self, c: Client) -> None:
@@ -156,7 +158,7 @@ class ReplicatedRegister(Model):
     def on_stored(self, c: Client, m: Stored) -> None:
         require(c.phase == "store" and m.turn == c.turn)
         c.heard.add(m.src)
-        if self.is_enough(c):
+        if self.has_quorum(c):
             self.finish(c)
 
     def finish(self, c: Client) -> None:
@@ -167,8 +169,8 @@ class ReplicatedRegister(Model):
     # -- servers
 
     @receive
-    def on_ask(self, s: Server, m: Ask) -> None:
-        s.reply(m, Tell(turn=m.turn, held=s.held))
+    def on_query(self, s: Server, m: Query) -> None:
+        s.reply(m, TaggedValue(turn=m.turn, held=s.held))
 
     @receive
     def on_store(self, s: Server, m: Store) -> None:
@@ -177,7 +179,7 @@ class ReplicatedRegister(Model):
 
     @sometimes
     def all_done(self) -> bool:
-        return all(c.phase == "idle" and c.turn == self.turns(c) for c in self.all(Client))
+        return all(c.phase == "idle" and c.turn == self.operation_count(c) for c in self.all(Client))
 
     @sometimes
     def propagates(self) -> bool:
@@ -203,21 +205,21 @@ class AbdRegister(ReplicatedRegister):
 
 
 @mutant(of=AbdRegister, breaks="atomic", steps=16, params={"reads": 2})
-class ForgetsToWriteBack(AbdRegister):
+class NoWriteBack(AbdRegister):
     """A reader returns the newest value without the write-back: a new-old inversion."""
 
     reads: int = param(2, "operations of each reader", least=1)
 
-    def decide(self, c: Client) -> None:
+    def finish_query(self, c: Client) -> None:
         if isinstance(c, Writer):
-            super().decide(c)
+            super().finish_query(c)
         else:
             self.finish(c)
 
 
 @mutant(of=AbdRegister, breaks="atomic", steps=14)
-class StoresAtOne(AbdRegister):
+class WriteQuorumOfOne(AbdRegister):
     """The propagation phase ends after one acknowledgement."""
 
-    def is_enough(self, c: Client) -> bool:
-        return c.phase == "store" or super().is_enough(c)
+    def has_quorum(self, c: Client) -> bool:
+        return c.phase == "store" or super().has_quorum(c)

@@ -13,15 +13,15 @@ from typing import ClassVar
 from dscheck import Count, always, lemma, linearizable, mutant, param, sequentially_consistent, var
 from dscheck.models.registers.abd_register import (
     NOTHING,
-    Ask,
     Client,
     Held,
+    Query,
     ReplicatedRegister,
     Server,
     Stamp,
     Store,
     Stored,
-    Tell,
+    TaggedValue,
     Writer,
 )
 from dscheck.specifications.register import Register
@@ -54,14 +54,14 @@ class QuorumRegister(ReplicatedRegister):
         if isinstance(c, Reader):
             c.since = self.written
 
-    def decide(self, c: Client) -> None:
+    def finish_query(self, c: Client) -> None:
         if isinstance(c, Reader):
-            c.newest = c.seen = self.newest(c)
+            c.newest = c.seen = self.read_result(c)
             self.finish(c)
         else:
-            super().decide(c)
+            super().finish_query(c)
 
-    def newest(self, r: Reader) -> Held:
+    def read_result(self, r: Reader) -> Held:
         """Return the result of a read."""
         return max(r.seen, r.newest)
 
@@ -78,65 +78,77 @@ class QuorumRegister(ReplicatedRegister):
     # -- lemmas for `dscheck prove`
 
     @lemma
-    def most_hold_what_is_written(self) -> bool:
+    def majority_stores_writes(self) -> bool:
         return self.is_majority([s for s in self.replicas if s.held.stamp.time >= self.written], Server)
 
     @lemma
-    def most_tell_what_was_written(self, c: Client) -> bool:
+    def majority_reports_writes(self, c: Client) -> bool:
         """A majority has reported, or will report, the writes that completed before the query."""
-        known = [s for s in self.replicas if self.knows(s, c, self.start_of(c))] if c.phase == "ask" else []
+        known = (
+            [s for s in self.replicas if self.reports_at_least(s, c, self.start_of(c))]
+            if c.phase == "ask"
+            else []
+        )
         return c.phase != "ask" or self.is_majority(known, Server)
 
     def start_of(self, c: Client) -> int:
         """Return the number of completed writes when a client's operation began."""
         return c.since if isinstance(c, Reader) else self.written
 
-    def knows(self, s: Server, c: Client, time: int) -> bool:
+    def reports_at_least(self, s: Server, c: Client, time: int) -> bool:
         """Return whether a server has that timestamp or a later one, and has reported none older."""
-        told = [self.tell(s, c, c.turn, held) for held in self.versions() if held.stamp.time < time]
+        told = [self.make_reply(s, c, c.turn, held) for held in self.versions() if held.stamp.time < time]
         is_told = s not in c.heard or c.newest.stamp.time >= time
-        return s.held.stamp.time >= time and is_told and not any(m in self.in_flight(Tell) for m in told)
+        return (
+            s.held.stamp.time >= time and is_told and not any(m in self.in_flight(TaggedValue) for m in told)
+        )
 
     def versions(self) -> list[Held]:
         """Return every value that a server can hold."""
         turns = range(1, self.writes + 1)
-        return [NOTHING, *(Held(Stamp(turn, 1), self.word(w, turn)) for w in self.authors for turn in turns)]
+        return [
+            NOTHING,
+            *(Held(Stamp(turn, 1), self.value_to_write(w, turn)) for w in self.authors for turn in turns),
+        ]
 
-    def tell(self, s: Server, c: Client, turn: int, held: Held) -> Tell:
-        return Tell(turn=turn, held=held, src=s, dst=c)
+    def make_reply(self, s: Server, c: Client, turn: int, held: Held) -> TaggedValue:
+        return TaggedValue(turn=turn, held=held, src=s, dst=c)
 
     @lemma
-    def answers_follow_questions(self, s: Server, c: Client) -> bool:
+    def no_future_messages(self, s: Server, c: Client) -> bool:
         """No message in flight belongs to an operation that has not begun."""
         return all(
-            Ask(turn=turn, src=c, dst=s) not in self.in_flight(Ask)
-            and all(self.tell(s, c, turn, held) not in self.in_flight(Tell) for held in self.versions())
-            for turn in range(c.turn + 1, self.turns(c) + 1)
+            Query(turn=turn, src=c, dst=s) not in self.in_flight(Query)
+            and all(
+                self.make_reply(s, c, turn, held) not in self.in_flight(TaggedValue)
+                for held in self.versions()
+            )
+            for turn in range(c.turn + 1, self.operation_count(c) + 1)
         )
 
     @lemma
-    def idle_is_as_at_first(self, c: Client) -> bool:
+    def idle_client_is_reset(self, c: Client) -> bool:
         return c.phase != "idle" or (not c.heard and c.newest == NOTHING)
 
     @lemma
     def counts_writes(self, w: Writer) -> bool:
         return self.written == w.turn - (w.phase != "idle")
 
-    def latest(self, w: Writer) -> int:
+    def latest_timestamp(self, w: Writer) -> int:
         """Return the greatest timestamp so far."""
         return w.turn - (w.phase == "ask")
 
     @lemma
-    def nothing_is_newer(self, w: Writer, s: Server, c: Client) -> bool:
+    def writer_has_latest_timestamp(self, w: Writer, s: Server, c: Client) -> bool:
         """No stored or reported timestamp exceeds the writer's."""
-        newer = [held for held in self.versions() if held.stamp.time > self.latest(w)]
+        newer = [held for held in self.versions() if held.stamp.time > self.latest_timestamp(w)]
         turns = range(1, c.turn + 1)
-        told = (self.tell(s, c, turn, held) for held in newer for turn in turns)
+        told = (self.make_reply(s, c, turn, held) for held in newer for turn in turns)
         held = max(s.held.stamp.time, c.newest.stamp.time)
-        return held <= self.latest(w) and not any(m in self.in_flight(Tell) for m in told)
+        return held <= self.latest_timestamp(w) and not any(m in self.in_flight(TaggedValue) for m in told)
 
     @lemma
-    def stores_what_is_new(self, w: Writer, s: Server) -> bool:
+    def acknowledged_is_stored(self, w: Writer, s: Server) -> bool:
         """A write propagates only its own value, and a server that has acknowledged it holds it."""
         if w.phase == "store" and w.newest != self.versions()[w.turn]:
             return False
@@ -145,39 +157,39 @@ class QuorumRegister(ReplicatedRegister):
         for turn, held in enumerate(self.versions()):
             for other in range(1, self.writes + 1):
                 sent = Store(turn=other, held=held, src=w, dst=s) in self.in_flight(Store)
-                if sent and (other != turn or turn > self.latest(w)):
+                if sent and (other != turn or turn > self.latest_timestamp(w)):
                     return False
             said = Stored(turn=turn, src=s, dst=w) in self.in_flight(Stored)
-            if said and (s.held.stamp.time < turn or turn > self.latest(w)):
+            if said and (s.held.stamp.time < turn or turn > self.latest_timestamp(w)):
                 return False
         return True
 
     @sequentially_consistent(Register())
-    def in_order(self) -> None:
+    def sequential_consistency(self) -> None:
         """Sequential consistency: all operations have one order that respects each client's own."""
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=QuorumRegister, breaks="in_order", steps=16)
-class ForgetsWhatItSaw(QuorumRegister):
+@mutant(of=QuorumRegister, breaks="sequential_consistency", steps=16)
+class NoReaderCache(QuorumRegister):
     """A reader has no cache, so its second read may return an older value than its first."""
 
-    def newest(self, r: Reader) -> Held:
+    def read_result(self, r: Reader) -> Held:
         return r.newest
 
 
 @mutant(of=QuorumRegister, breaks="regular", steps=12)
-class AsksOne(QuorumRegister):
+class ReadQuorumOfOne(QuorumRegister):
     """A reader waits for only one server."""
 
-    def is_enough(self, c: Client) -> bool:
-        return isinstance(c, Reader) or super().is_enough(c)
+    def has_quorum(self, c: Client) -> bool:
+        return isinstance(c, Reader) or super().has_quorum(c)
 
 
 @mutant(of=QuorumRegister, breaks="atomic", steps=16)
-class PromisesTooMuch(QuorumRegister):
+class ClaimsLinearizability(QuorumRegister):
     """The same register, claimed to be linearizable: two readers show a new-old inversion."""
 
     readers: int = param(2, "clients that read", least=0)

@@ -61,7 +61,7 @@ class SingleCopyRegister(Model):
         self.copies = self.make(self.server, self.servers, "s")
         self.users = self.make(Client, self.clients, "c")
 
-    def whom(self, c: Client, turn: int) -> Server:
+    def server_for(self, c: Client, turn: int) -> Server:
         """Return the server for a client's request with this number."""
         return self.copies[(self.users.index(c) + turn) % self.servers]
 
@@ -75,14 +75,14 @@ class SingleCopyRegister(Model):
         letter = chr(ord("A") + self.users.index(c))
         c.doing = "put"
         invoke(c, "write", letter)
-        c.send(self.whom(c, 0), Put(value=letter))
+        c.send(self.server_for(c, 0), Put(value=letter))
 
     @receive
     def on_put(self, s: Server, m: Put) -> None:
-        self.keep(s, m.value)
+        self.apply_write(s, m.value)
         s.reply(m, PutDone())
 
-    def keep(self, s: Server, value: str) -> None:
+    def apply_write(self, s: Server, value: str) -> None:
         """Apply a write."""
         s.value = value
 
@@ -91,7 +91,7 @@ class SingleCopyRegister(Model):
         respond(c)
         c.doing = "get"
         invoke(c, "read")
-        c.send(self.whom(c, 1), Get())
+        c.send(self.server_for(c, 1), Get())
 
     @receive
     def on_get(self, s: Server, m: Get) -> None:
@@ -115,7 +115,7 @@ class SingleCopyRegister(Model):
 
 
 @mutant(of=SingleCopyRegister, breaks="atomic", steps=5)
-class AsksAnotherServer(SingleCopyRegister):
+class ReadsFromOtherServer(SingleCopyRegister):
     """There are two servers, and a client reads from the one that it did not write to."""
 
     servers: int = param(2, "servers, each with a copy of its own", least=2)
@@ -128,12 +128,12 @@ class HastyServer(Server):
 
 
 @mutant(of=SingleCopyRegister, breaks="atomic", steps=5)
-class AnswersTooEarly(SingleCopyRegister):
+class AcksBeforeApplying(SingleCopyRegister):
     """The server acknowledges a write before it applies it."""
 
     server = HastyServer
 
-    def keep(self, s: Server, value: str) -> None:
+    def apply_write(self, s: Server, value: str) -> None:
         assert isinstance(s, HastyServer)
         require(s.promised is None)
         s.promised = value

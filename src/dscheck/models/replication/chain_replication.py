@@ -71,7 +71,7 @@ class ChainReplication(Model):
         require(c.writes == "not yet")
         c.writes = "now"
         invoke(c, "write", c.name)
-        self.take(self.chain[0], c)
+        self.apply_update(self.chain[0], c)
 
     @action
     def read(self, c: Client, s: Server) -> None:
@@ -84,12 +84,12 @@ class ChainReplication(Model):
 
     # -- the chain
 
-    def take(self, s: Server, write: Client) -> None:
+    def apply_update(self, s: Server, write: Client) -> None:
         """Apply an update, and forward it. The tail replies to the client instead."""
         s.log += (write,)
-        self.send_on(s, len(s.log))
+        self.forward(s, len(s.log))
 
-    def send_on(self, s: Server, number: int) -> None:
+    def forward(self, s: Server, number: int) -> None:
         write = s.log[number - 1]
         if s is not self.chain[-1]:
             s.send(self.chain[self.chain.index(s) + 1], Update(number=number, write=write))
@@ -101,7 +101,7 @@ class ChainReplication(Model):
     def on_update(self, s: Server, m: Update) -> None:
         require(s in self.chain)
         if m.number > len(s.log):  # not a duplicate
-            self.take(s, m.write)
+            self.apply_update(s, m.write)
 
     @action
     def fail(self, s: Server) -> None:
@@ -115,16 +115,16 @@ class ChainReplication(Model):
     def repair(self, s: Server) -> None:
         """Resend all updates to the new successor, or reply to their clients if `s` is the new tail."""
         for number in range(1, len(s.log) + 1):
-            self.send_on(s, number)
+            self.forward(s, number)
 
     # -- what must hold
 
     @linearizable(Register())
-    def like_one_copy(self) -> None:
+    def linearizability(self) -> None:
         """Linearizability: each operation takes effect at one point between invocation and response."""
 
     @always
-    def the_tail_has_least(self, a: Server, b: Server) -> bool:
+    def update_propagation(self, a: Server, b: Server) -> bool:
         """The Update Propagation Invariant: a server's history is a prefix of its predecessors'."""
         if a not in self.chain or b not in self.chain or self.chain.index(a) > self.chain.index(b):
             return True
@@ -143,7 +143,7 @@ class ChainReplication(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ChainReplication, breaks="like_one_copy", steps=3)
+@mutant(of=ChainReplication, breaks="linearizability", steps=3)
 class ReadsFromAnyServer(ChainReplication):
     """Any server answers queries, so a client can read a new value and then the old one."""
 
@@ -151,16 +151,16 @@ class ReadsFromAnyServer(ChainReplication):
         return s in self.chain
 
 
-@mutant(of=ChainReplication, breaks="like_one_copy", steps=4)
-class TheOldTailAnswers(ChainReplication):
+@mutant(of=ChainReplication, breaks="linearizability", steps=4)
+class ReadsFromOldTail(ChainReplication):
     """The master removes a tail that is only slow, and clients with a stale view still read from it."""
 
     def may_read(self, s: Server) -> bool:
         return s in (self.chain[-1], self.all(Server)[-1])
 
 
-@mutant(of=ChainReplication, breaks="the_tail_has_least", steps=4)
-class SendsNothingAgain(ChainReplication):
+@mutant(of=ChainReplication, breaks="update_propagation", steps=4)
+class NoResend(ChainReplication):
     """Updates that a failed middle server had not forwarded are not resent."""
 
     def repair(self, s: Server) -> None:
@@ -169,7 +169,7 @@ class SendsNothingAgain(ChainReplication):
 
 
 @mutant(of=ChainReplication, breaks="answered", steps=3)
-class TheNewTailIsSilent(ChainReplication):
+class NoReplyFromNewTail(ChainReplication):
     """A new tail does not reply to the updates that it had forwarded to the old one."""
 
     def repair(self, s: Server) -> None:

@@ -55,26 +55,26 @@ class CrdtCounter(Model):
         self.make(Replica, self.replicas, "r")
 
     @action(fair=False)
-    def add(self, r: Replica) -> None:
+    def increment(self, r: Replica) -> None:
         require(self.added < self.changes)
         self.added += 1
-        r.added[self.own(r)] += 1
+        r.added[self.replica_id(r)] += 1
 
     @action(fair=False)
-    def take(self, r: Replica) -> None:
+    def decrement(self, r: Replica) -> None:
         require(self.taken < self.added)
         self.taken += 1
         self.subtract(r)
 
     def subtract(self, r: Replica) -> None:
-        r.taken[self.own(r)] += 1
+        r.taken[self.replica_id(r)] += 1
 
-    def own(self, r: Replica) -> Replica:
+    def replica_id(self, r: Replica) -> Replica:
         """Return the id under which a replica counts."""
         return r
 
     @action
-    def tell(self, r: Replica, to: Replica, of: Replica) -> None:
+    def merge(self, r: Replica, to: Replica, of: Replica) -> None:
         """Merge the entries for `of` from replica `r` into replica `to`."""
         require(r is not to)
         to.added[of] = self.merged(to.added[of], r.added[of])
@@ -91,11 +91,11 @@ class CrdtCounter(Model):
         return sum(r.added.values()) <= self.added and sum(r.taken.values()) <= self.taken
 
     @eventually_always
-    def exact(self, r: Replica) -> bool:
+    def converges(self, r: Replica) -> bool:
         return r.value == self.added - self.taken
 
     @sometimes
-    def knows_all(self, r: Replica) -> bool:
+    def has_all_updates(self, r: Replica) -> bool:
         return sum(r.added.values()) == sum(r.taken.values()) == self.changes
 
 
@@ -103,24 +103,24 @@ class CrdtCounter(Model):
 
 
 @mutant(of=CrdtCounter, breaks="counts_once", steps=3)
-class AddsWhatItIsTold(CrdtCounter):
+class NonIdempotentMerge(CrdtCounter):
     """The merge adds instead of taking the maximum, so it is not idempotent."""
 
     def merged(self, mine: int, told: int) -> int:
         return mine + told
 
 
-@mutant(of=CrdtCounter, breaks="exact", steps=5)
-class CountsBackwards(CrdtCounter):
+@mutant(of=CrdtCounter, breaks="converges", steps=5)
+class NoDecrementVector(CrdtCounter):
     """A decrement lowers the entry in P, and the merge discards it as an older state."""
 
     def subtract(self, r: Replica) -> None:
         r.added[r] -= 1
 
 
-@mutant(of=CrdtCounter, breaks="exact", steps=3)
-class SharesAName(CrdtCounter):
+@mutant(of=CrdtCounter, breaks="converges", steps=3)
+class DuplicateIds(CrdtCounter):
     """A cloned replica counts under the same id as the original."""
 
-    def own(self, r: Replica) -> Replica:
+    def replica_id(self, r: Replica) -> Replica:
         return self.all(Replica)[0]

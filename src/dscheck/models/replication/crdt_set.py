@@ -63,17 +63,17 @@ class CrdtSet(Model):
         d.knew.add(a)
 
     @action(fair=False)
-    def take_off(self, d: Device) -> None:
+    def remove_element(self, d: Device) -> None:
         require(d.listed)
         self.deleted |= d.listed
-        self.bury(d)
+        self.add_tombstones(d)
         d.listed = set()
 
-    def bury(self, d: Device) -> None:
+    def add_tombstones(self, d: Device) -> None:
         d.removed |= d.listed
 
     @action
-    def tell(self, d: Device, to: Device, a: Addition) -> None:
+    def merge(self, d: Device, to: Device, a: Addition) -> None:
         """Merge the state of one tag from `d` into `to`."""
         require(d is not to)
         if a in d.removed:
@@ -86,7 +86,7 @@ class CrdtSet(Model):
     # -- what must hold
 
     @every_step
-    def nothing_comes_back(self, d: Device, a: Addition) -> bool:
+    def no_resurrection(self, d: Device, a: Addition) -> bool:
         was_removed = before(lambda: a in d.knew and a not in d.listed)
         return not was_removed or a not in d.listed
 
@@ -96,7 +96,7 @@ class CrdtSet(Model):
         return a not in self.added or a in self.deleted or any(a in d.listed for d in self.all(Device))
 
     @eventually_always
-    def agreed(self, d: Device, other: Device, a: Addition) -> bool:
+    def converges(self, d: Device, other: Device, a: Addition) -> bool:
         return (a in d.listed) == (a in other.listed)
 
     @always
@@ -105,7 +105,7 @@ class CrdtSet(Model):
         return a not in d.removed or a not in d.listed
 
     @sometimes
-    def outlives_a_removal(self, d: Device) -> bool:
+    def add_wins(self, d: Device) -> bool:
         """The element survives a remove, because of another add."""
         return len(d.removed) == 1 and len(d.listed) == 1
 
@@ -113,16 +113,16 @@ class CrdtSet(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=CrdtSet, breaks="nothing_comes_back", steps=4)
-class HasNoTombstones(CrdtSet):
+@mutant(of=CrdtSet, breaks="no_resurrection", steps=4)
+class NoTombstones(CrdtSet):
     """There are no tombstones, so a merge with a stale device resurrects a removed element."""
 
-    def bury(self, d: Device) -> None:
+    def add_tombstones(self, d: Device) -> None:
         pass
 
 
-@mutant(of=CrdtSet, breaks="nothing_comes_back", steps=5)
-class ForgetsTombstones(CrdtSet):
+@mutant(of=CrdtSet, breaks="no_resurrection", steps=5)
+class EarlyTombstoneRemoval(CrdtSet):
     """Tombstones are garbage-collected while a device is still offline.
 
     Cassandra keeps them for ten days by default. A node that was down for longer must not rejoin with its
@@ -136,8 +136,8 @@ class ForgetsTombstones(CrdtSet):
 
 
 @mutant(of=CrdtSet, breaks="nothing_lost", steps=4)
-class RemovesWhatItHasNotSeen(CrdtSet):
+class RemovesUnobservedAdds(CrdtSet):
     """A remove also deletes concurrent adds that it has not observed."""
 
-    def bury(self, d: Device) -> None:
+    def add_tombstones(self, d: Device) -> None:
         d.removed |= self.added

@@ -88,13 +88,13 @@ class FileSync(Model):
         require(d is not other)
         kept = {e for e in (d.file, other.file) if e is not None and self.is_kept(e, d, other)}
         d.file = max(kept, default=None)
-        d.copies |= other.copies | self.beside(kept)
+        d.copies |= other.copies | self.conflict_copies(kept)
         d.seen |= other.seen
 
     def is_kept(self, e: Edit, d: Device, other: Device) -> bool:
         return all(s.file == e or e not in s.seen for s in (d, other))
 
-    def beside(self, kept: set[Edit]) -> set[Edit]:
+    def conflict_copies(self, kept: set[Edit]) -> set[Edit]:
         """Return the edit that becomes a conflict copy: the earlier of two concurrent ones."""
         return {min(kept)} if len(kept) == 2 else set()
 
@@ -106,12 +106,12 @@ class FileSync(Model):
         return e not in self.edited or e in self.given_up or is_there
 
     @every_step
-    def nothing_comes_back(self, d: Device, e: Edit) -> bool:
+    def no_resurrection(self, d: Device, e: Edit) -> bool:
         """A superseded or deleted version never becomes the file's content again."""
         return e != d.file or before(lambda: e == d.file or e not in d.seen)
 
     @eventually_always
-    def agreed(self, d: Device, other: Device) -> bool:
+    def converges(self, d: Device, other: Device) -> bool:
         return d.file == other.file and d.copies == other.copies
 
     @sometimes
@@ -123,23 +123,23 @@ class FileSync(Model):
 
 
 @mutant(of=FileSync, breaks="nothing_lost", steps=3)
-class TheLastOneWins(FileSync):
+class NoConflictCopy(FileSync):
     """Last write wins: of two concurrent edits, the earlier is dropped without a conflict copy."""
 
-    def beside(self, kept: set[Edit]) -> set[Edit]:
+    def conflict_copies(self, kept: set[Edit]) -> set[Edit]:
         return set()
 
 
 @mutant(of=FileSync, breaks="nothing_lost", steps=4)
-class DeletesWhatWasEdited(FileSync):
+class DeleteWins(FileSync):
     """A deletion wins against a concurrent edit."""
 
     def is_kept(self, e: Edit, d: Device, other: Device) -> bool:
         return super().is_kept(e, d, other) and not any(s.seen and s.file is None for s in (d, other))
 
 
-@mutant(of=FileSync, breaks="nothing_comes_back", steps=4)
-class TakesDeletedForNew(FileSync):
+@mutant(of=FileSync, breaks="no_resurrection", steps=4)
+class RestoresDeletedFile(FileSync):
     """A deleted file is treated as one that has not arrived yet, and is restored."""
 
     def is_kept(self, e: Edit, d: Device, other: Device) -> bool:

@@ -70,55 +70,55 @@ class GossipMembership(Model):
         m.heard[other] = Report(m.heard[other].number, dead=True)
 
     @action
-    def tell(self, m: Member, to: Member) -> None:
+    def gossip(self, m: Member, to: Member) -> None:
         """Gossip the report on one member."""
         of = choose(self.all(Member))
         report = m.heard[of]
-        require(self.is_news(report, to.heard[of]))
-        to.heard[of] = self.denial(report) if of is to and report.dead else report
+        require(self.is_newer(report, to.heard[of]))
+        to.heard[of] = self.refutation(report) if of is to and report.dead else report
 
-    def is_news(self, report: Report, known: Report) -> bool:
+    def is_newer(self, report: Report, known: Report) -> bool:
         return report > known
 
-    def denial(self, rumour: Report) -> Report:
+    def refutation(self, rumour: Report) -> Report:
         """Return a member's refutation of the report that it is dead."""
         return Report(rumour.number + 1, dead=False)
 
     # -- what must hold
 
     @recoverable
-    def knows_the_truth(self, m: Member, other: Member) -> bool:
+    def view_is_accurate(self, m: Member, other: Member) -> bool:
         return not m.up or m.heard[other].dead != other.up
 
     @every_step
-    def old_news_is_ignored(self, m: Member, other: Member) -> bool:
+    def monotonic_reports(self, m: Member, other: Member) -> bool:
         """A report is never replaced by an older one."""
         return before(lambda: m.heard[other]) <= m.heard[other]
 
     @always
-    def incarnations_are_own(self, m: Member, other: Member) -> bool:
+    def only_owner_increments(self, m: Member, other: Member) -> bool:
         """Only a member itself increments its incarnation number."""
         return m.heard[other].number <= other.heard[other].number
 
     @sometimes
-    def word_spreads(self, other: Member) -> bool:
+    def suspicion_spreads(self, other: Member) -> bool:
         return all(m.heard[other].dead for m in other.peers)
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=GossipMembership, breaks="old_news_is_ignored", steps=3, params={"mistakes": 0})
-class BelievesTheLastReport(GossipMembership):
+@mutant(of=GossipMembership, breaks="monotonic_reports", steps=3, params={"mistakes": 0})
+class NoIncarnationCheck(GossipMembership):
     """The last report to arrive wins, so a stale one revives a dead member."""
 
-    def is_news(self, report: Report, known: Report) -> bool:
+    def is_newer(self, report: Report, known: Report) -> bool:
         return report != known
 
 
-@mutant(of=GossipMembership, breaks="knows_the_truth", steps=1, params={"crashes": 0})
-class DeniesTooQuietly(GossipMembership):
+@mutant(of=GossipMembership, breaks="view_is_accurate", steps=1, params={"crashes": 0})
+class NoIncarnationIncrement(GossipMembership):
     """A refutation does not increment the incarnation number, so the other members ignore it."""
 
-    def denial(self, rumour: Report) -> Report:
+    def refutation(self, rumour: Report) -> Report:
         return Report(rumour.number, dead=False)

@@ -60,9 +60,9 @@ class LastWriteWins(Model):
         require(self.written < self.writes)
         self.written += 1
         replaced = (*r.value.replaced, r.value.number) if r.value else ()
-        r.value = Version(self.time(r), r, self.written, replaced)
+        r.value = Version(self.next_timestamp(r), r, self.written, replaced)
 
-    def time(self, r: Replica) -> int:
+    def next_timestamp(self, r: Replica) -> int:
         """Return the timestamp of a new write: the clock, or more if the current version is not older."""
         return max(self.clock(r), r.value.time + 1) if r.value else self.clock(r)
 
@@ -84,12 +84,12 @@ class LastWriteWins(Model):
     # -- what must hold
 
     @every_step
-    def nothing_comes_back(self, r: Replica) -> bool:
+    def no_resurrection(self, r: Replica) -> bool:
         old = before(lambda: r.value)
         return old is None or r.value is None or r.value.number not in old.replaced
 
     @recoverable
-    def agreed(self, a: Replica, b: Replica) -> bool:
+    def can_converge(self, a: Replica, b: Replica) -> bool:
         return a.value == b.value
 
     @sometimes
@@ -102,16 +102,16 @@ class LastWriteWins(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=LastWriteWins, breaks="nothing_comes_back", steps=4)
-class TrustsItsClock(LastWriteWins):
+@mutant(of=LastWriteWins, breaks="no_resurrection", steps=4)
+class PhysicalTimestamps(LastWriteWins):
     """Timestamps are physical: under clock skew, a write loses against the value that it overwrote."""
 
-    def time(self, r: Replica) -> int:
+    def next_timestamp(self, r: Replica) -> int:
         return self.clock(r)
 
 
-@mutant(of=LastWriteWins, breaks="agreed", steps=2, params={"skew": 1}, needs_params=True)
-class KeepsItsOwn(LastWriteWins):
+@mutant(of=LastWriteWins, breaks="can_converge", steps=2, params={"skew": 1}, needs_params=True)
+class NoTieBreak(LastWriteWins):
     """Ties are not broken, so replicas with equal timestamps diverge forever."""
 
     def wins(self, new: Version, old: Version) -> bool:

@@ -93,14 +93,14 @@ class LeaderLease(Model):
     # -- the lease
 
     @action
-    def ask(self, leader: Server) -> None:
+    def send_heartbeat(self, leader: Server) -> None:
         """Send a heartbeat."""
         require(leader.leads)
         leader.heard.reset()
         leader.answers = {leader}
 
     @action
-    def answer(self, s: Server, leader: Server) -> None:
+    def acknowledge_heartbeat(self, s: Server, leader: Server) -> None:
         require(leader.answers and s not in leader.answers and s.term <= leader.term)
         self.follow(s, leader.term)
         leader.answers.add(s)
@@ -153,7 +153,7 @@ class LeaderLease(Model):
         return s.leads and s.lease < self.ttl - self.margin
 
     @sometimes
-    def two_believe_that_they_lead(self, old: Server, new: Server) -> bool:
+    def two_leaders(self, old: Server, new: Server) -> bool:
         """A deposed leader and its successor coexist, and only the successor may serve reads."""
         return old.leads and new.leads and self.may_read(new) and not self.may_read(old)
 
@@ -171,14 +171,14 @@ class LeaderLease(Model):
 
 
 @mutant(of=LeaderLease, breaks="reads_are_fresh", steps=5)
-class TrustsItsClock(LeaderLease):
+class NoDriftMargin(LeaderLease):
     """The leader leaves no margin for clock drift, and its clock is slow."""
 
     margin: int = param(0, "ticks by which the leader ends its lease early", least=0)
 
 
 @mutant(of=LeaderLease, breaks="reads_are_fresh", steps=8)
-class CountsFromTheAnswer(LeaderLease):
+class LeaseStartsAtAck(LeaderLease):
     """The lease starts when the acknowledgements arrive, not when the heartbeat was sent."""
 
     def age_of_lease(self, leader: Server) -> int:
@@ -186,7 +186,7 @@ class CountsFromTheAnswer(LeaderLease):
 
 
 @mutant(of=LeaderLease, breaks="reads_are_fresh", steps=2)
-class VotesAtAnyTime(LeaderLease):
+class VotesDuringLease(LeaderLease):
     """A server votes during a lease, as it may in a protocol without leases."""
 
     def may_vote(self, s: Server) -> bool:

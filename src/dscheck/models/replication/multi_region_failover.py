@@ -102,7 +102,7 @@ class MultiRegionFailover(Model):
         return max(copied, shown)
 
     @action
-    def disturb(self) -> None:
+    def toggle_link(self) -> None:
         """Break or repair the link between the regions."""
         self.linked = not self.linked
 
@@ -124,30 +124,30 @@ class MultiRegionFailover(Model):
         return not (r.up and r.writable)
 
     def may_take_over(self, r: Region, other: Region) -> bool:
-        return not self.reaches(other) or not r.lacks(other)
+        return not self.is_reachable(other) or not r.lacks(other)
 
-    def reaches(self, other: Region) -> bool:
+    def is_reachable(self, other: Region) -> bool:
         return other.up and self.linked
 
     # -- what must hold
 
     @always
-    def one_takes_writes(self, a: Region, b: Region) -> bool:
+    def one_primary(self, a: Region, b: Region) -> bool:
         return a is b or not (a.up and a.writable and b.up and b.writable)
 
     @always
-    def window_is_kept(self, r: Region) -> bool:
+    def within_rpo(self, r: Region) -> bool:
         return not r.writable or self.told - len(r.has) <= self.window
 
     @every_step
-    def switching_costs_nothing(self, r: Region) -> bool:
+    def lossless_switchover(self, r: Region) -> bool:
         """A switchover between two connected regions loses no write."""
         [other] = r.peers
         takes_over = r.writable and not before(lambda: r.writable)
-        return not takes_over or not self.reaches(other) or not r.lacks(other)
+        return not takes_over or not self.is_reachable(other) or not r.lacks(other)
 
     @always
-    def newest_is_shown(self, r: Region, w: Write) -> bool:
+    def reads_newest_write(self, r: Region, w: Write) -> bool:
         return w not in r.has or w <= r.shows
 
     @recoverable
@@ -162,7 +162,7 @@ class MultiRegionFailover(Model):
         return not is_new or r.writable or self.told not in r.has
 
     @sometimes
-    def is_missing(self, r: Region, w: Write) -> bool:
+    def primary_lacks_a_write(self, r: Region, w: Write) -> bool:
         return r.writable and w <= self.told and w not in r.has
 
     @sometimes
@@ -173,43 +173,43 @@ class MultiRegionFailover(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=MultiRegionFailover, breaks="one_takes_writes", steps=2)
-class TakesSilenceForDeath(MultiRegionFailover):
+@mutant(of=MultiRegionFailover, breaks="one_primary", steps=2)
+class FailoverWithoutFencing(MultiRegionFailover):
     """An unreachable primary is presumed dead, but still accepts writes: split brain."""
 
     def has_stopped(self, r: Region) -> bool:
-        return not self.reaches(r) or super().has_stopped(r)
+        return not self.is_reachable(r) or super().has_stopped(r)
 
 
 class ProudRegion(Region):
     writable: bool = durable(False)
 
 
-@mutant(of=MultiRegionFailover, breaks="one_takes_writes", steps=3)
-class ComesBackAsPrimary(MultiRegionFailover):
+@mutant(of=MultiRegionFailover, breaks="one_primary", steps=3)
+class RestartsAsPrimary(MultiRegionFailover):
     """The primary role is stored in the region's own configuration, and so survives a restart."""
 
     region = ProudRegion
 
 
-@mutant(of=MultiRegionFailover, breaks="window_is_kept", steps=4)
-class NeverWaits(MultiRegionFailover):
+@mutant(of=MultiRegionFailover, breaks="within_rpo", steps=4)
+class UnboundedLag(MultiRegionFailover):
     """Writes are never blocked, so replication lag can exceed the RPO."""
 
     def may_write(self, tail: int) -> bool:
         return True
 
 
-@mutant(of=MultiRegionFailover, breaks="switching_costs_nothing", steps=3)
-class SwitchesAtOnce(MultiRegionFailover):
+@mutant(of=MultiRegionFailover, breaks="lossless_switchover", steps=3)
+class SwitchesBeforeCatchUp(MultiRegionFailover):
     """A planned switchover does not wait for replication to catch up."""
 
     def may_take_over(self, r: Region, other: Region) -> bool:
         return True
 
 
-@mutant(of=MultiRegionFailover, breaks="newest_is_shown", steps=6)
-class ReplaysTheTail(MultiRegionFailover):
+@mutant(of=MultiRegionFailover, breaks="reads_newest_write", steps=6)
+class ReplayOverwritesNewer(MultiRegionFailover):
     """The tail of the failed region is replayed over newer writes."""
 
     def newer(self, copied: int, shown: int) -> int:
@@ -217,7 +217,7 @@ class ReplaysTheTail(MultiRegionFailover):
 
 
 @mutant(of=MultiRegionFailover, breaks="nothing_is_lost", steps=5, params={"writes": 1})
-class BeginsWithACopy(MultiRegionFailover):
+class RestoreDiscardsTail(MultiRegionFailover):
     """A returning region is restored from a copy of the other one, which discards its tail."""
 
     def copy(self, r: Region, to: Region) -> None:

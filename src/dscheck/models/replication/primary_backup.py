@@ -84,7 +84,7 @@ class PrimaryBackup(Model):
 
     @receive
     def on_replicate(self, s: Server, m: Replicate) -> None:
-        if not self.listens(s, m.epoch):
+        if not self.accepts_epoch(s, m.epoch):
             return
         if m.epoch > s.epoch:
             s.epoch, s.is_primary = m.epoch, False
@@ -92,7 +92,7 @@ class PrimaryBackup(Model):
             s.log, s.log_epoch = m.log, m.epoch
             s.reply(m, Stored(epoch=m.epoch, log=m.log))
 
-    def listens(self, s: Server, epoch: int) -> bool:
+    def accepts_epoch(self, s: Server, epoch: int) -> bool:
         return epoch >= s.epoch
 
     @receive
@@ -114,14 +114,14 @@ class PrimaryBackup(Model):
     def fail_over(self, lost: Server, to: Server) -> None:
         """Promote `to`, and fence all servers except `lost`, which is dead, slow or partitioned."""
         require(lost is not to and self.epoch < self.failovers)
-        require(all(self.has_more(to, s) for s in lost.peers))
+        require(all(self.is_up_to_date(to, s) for s in lost.peers))
         self.epoch += 1
         for s in lost.peers:
             s.epoch, s.is_primary, s.copied = self.epoch, s is to, each(set())
         to.log_epoch = self.epoch
         to.broadcast(Replicate(epoch=to.epoch, log=to.log))
 
-    def has_more(self, a: Server, b: Server) -> bool:
+    def is_up_to_date(self, a: Server, b: Server) -> bool:
         """Return whether the log of `a` is at least as up to date: by epoch, then by length."""
         return (a.log_epoch, len(a.log)) >= (b.log_epoch, len(b.log))
 
@@ -133,7 +133,7 @@ class PrimaryBackup(Model):
         return w not in self.acknowledged or not (s.is_primary and s.epoch == self.epoch) or w in s.log
 
     @sometimes
-    def survives(self, s: Server, w: Write) -> bool:
+    def write_survives_failover(self, s: Server, w: Write) -> bool:
         """There is an acknowledged write, and a primary that was promoted."""
         return w in self.acknowledged and s.is_primary and s.epoch > 0
 
@@ -147,7 +147,7 @@ class PrimaryBackup(Model):
 
 
 @mutant(of=PrimaryBackup, breaks="nothing_lost", steps=3)
-class AcknowledgesAtOnce(PrimaryBackup):
+class AsynchronousReplication(PrimaryBackup):
     """Asynchronous replication: the primary waits for no replica.
 
     MySQL's semi-synchronous replication falls back to this when no replica answers for ten seconds.
@@ -160,21 +160,21 @@ class AcknowledgesAtOnce(PrimaryBackup):
 class PromotesAnyReplica(PrimaryBackup):
     """The failover manager does not select the most up-to-date replica."""
 
-    def has_more(self, a: Server, b: Server) -> bool:
+    def is_up_to_date(self, a: Server, b: Server) -> bool:
         return True
 
 
 @mutant(of=PrimaryBackup, breaks="nothing_lost", steps=5)
-class ListensToTheOldPrimary(PrimaryBackup):
+class NoFencing(PrimaryBackup):
     """The old primary is not fenced, so a replica keeps replicating from it."""
 
-    def listens(self, s: Server, epoch: int) -> bool:
+    def accepts_epoch(self, s: Server, epoch: int) -> bool:
         return True
 
 
 @mutant(of=PrimaryBackup, breaks="nothing_lost", steps=7, params={"failovers": 2})
-class TheLongestLogWins(PrimaryBackup):
+class LongestLogWins(PrimaryBackup):
     """The failover manager compares only the lengths of logs, not their epochs."""
 
-    def has_more(self, a: Server, b: Server) -> bool:
+    def is_up_to_date(self, a: Server, b: Server) -> bool:
         return len(a.log) >= len(b.log)

@@ -102,7 +102,7 @@ class ReadRepair(Model):
     # -- what must hold
 
     @linearizable(Register(0))
-    def like_one_copy(self) -> None:
+    def linearizability(self) -> None:
         """Linearizability: each operation takes effect at one point between invocation and response."""
 
     @sometimes
@@ -113,23 +113,23 @@ class ReadRepair(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ReadRepair, breaks="like_one_copy", steps=4)
-class RepairsNothing(ReadRepair):
+@mutant(of=ReadRepair, breaks="linearizability", steps=4)
+class NoReadRepair(ReadRepair):
     """There is no read repair, so a later read of other replicas can return the older version."""
 
     def repair(self, asked: tuple[Replica, ...], newest: int) -> None:
         pass
 
 
-@mutant(of=ReadRepair, breaks="like_one_copy", steps=4)
-class AsksOneReplica(ReadRepair):
+@mutant(of=ReadRepair, breaks="linearizability", steps=4)
+class ReadQuorumOfOne(ReadRepair):
     """Reads query one replica, so R + W = N, and the quorums need not intersect."""
 
     read_quorum: int = param(1, "replicas that a read queries", least=1)
 
 
-@mutant(of=ReadRepair, breaks="like_one_copy", steps=5)
-class CountsAStandIn(ReadRepair):
+@mutant(of=ReadRepair, breaks="linearizability", steps=5)
+class SloppyQuorum(ReadRepair):
     """Sloppy quorum: a stand-in that holds a write for hinted handoff counts as a replica.
 
     Reads do not query the stand-in.
@@ -138,7 +138,7 @@ class CountsAStandIn(ReadRepair):
     kept: int = var(0)
 
     @action
-    def keep(self) -> None:
+    def store_hint(self) -> None:
         require(self.kept < self.version)
         self.kept = self.version
 
@@ -192,7 +192,7 @@ class WaitsForAQuorum(Partitioned):
     """CAP, choosing consistency: on the minority side of a partition, a read waits forever."""
 
 
-@mutant(of=ReadRepair, breaks="like_one_copy", steps=7)
+@mutant(of=ReadRepair, breaks="linearizability", steps=7)
 class AnswersWithoutAQuorum(Partitioned):
     """CAP, choosing availability: the minority side of a partition answers with a stale value."""
 

@@ -69,7 +69,7 @@ class SplitBrain(Model):
         require(self.link == "cut")
         self.link, self.cut_off = "healed", set()
 
-    def hears(self, s: Server, other: Server) -> bool:
+    def can_reach(self, s: Server, other: Server) -> bool:
         return (s in self.cut_off) == (other in self.cut_off)
 
     # -- the cluster
@@ -77,7 +77,7 @@ class SplitBrain(Model):
     @action
     def elect(self, s: Server) -> None:
         """Elect a leader on a side that has a quorum and no leader."""
-        voters = [other for other in self.all(Server) if self.hears(s, other)]
+        voters = [other for other in self.all(Server) if self.can_reach(s, other)]
         require(not any(other.leads for other in voters) and self.is_quorum(voters))
         epoch = 1 + max(other.epoch for other in voters)
         for other in voters:
@@ -89,22 +89,22 @@ class SplitBrain(Model):
 
     @action
     def step_down(self, s: Server, newer: Server) -> None:
-        require(s.leads and self.hears(s, newer) and s.epoch < newer.epoch)
+        require(s.leads and self.can_reach(s, newer) and s.epoch < newer.epoch)
         s.leads, s.epoch = False, newer.epoch
 
     @action
     def write(self, s: Server) -> None:
-        require(s.leads and self.admits(s))
+        require(s.leads and self.passes_fence(s))
         self.writer, self.epoch = s, s.epoch
 
-    def admits(self, s: Server) -> bool:
+    def passes_fence(self, s: Server) -> bool:
         """Return whether the leader's epoch is at least the highest that the storage has seen."""
         return s.epoch >= self.epoch
 
     # -- what must hold
 
     @every_step
-    def one_after_the_other(self) -> bool:
+    def writers_in_epoch_order(self) -> bool:
         """The writer changes only to a leader of a later epoch."""
         return self.writer is before(lambda: self.writer) or self.epoch > before(lambda: self.epoch)
 
@@ -125,16 +125,16 @@ class SplitBrain(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=SplitBrain, breaks="one_after_the_other", steps=5)
-class EachSideCarriesOn(SplitBrain):
+@mutant(of=SplitBrain, breaks="writers_in_epoch_order", steps=5)
+class NoQuorumCheck(SplitBrain):
     """Each side counts only the members that it can reach, and so always has a quorum."""
 
     def is_quorum(self, voters: list[Server]) -> bool:
         return True
 
 
-@mutant(of=SplitBrain, breaks="one_after_the_other", steps=6, params={"servers": 4})
-class TheQuorumDidNotGrow(SplitBrain):
+@mutant(of=SplitBrain, breaks="writers_in_epoch_order", steps=6, params={"servers": 4})
+class StaleQuorumSize(SplitBrain):
     """A fourth server was added, but the quorum is still configured as two.
 
     Elasticsearch had such a setting until version 7.
@@ -144,11 +144,11 @@ class TheQuorumDidNotGrow(SplitBrain):
         return len(voters) >= 2
 
 
-@mutant(of=SplitBrain, breaks="one_after_the_other", steps=5)
-class NobodyIsFenced(SplitBrain):
+@mutant(of=SplitBrain, breaks="writers_in_epoch_order", steps=5)
+class NoFencing(SplitBrain):
     """The storage does not fence, so a deposed leader overwrites its successor's data."""
 
-    def admits(self, s: Server) -> bool:
+    def passes_fence(self, s: Server) -> bool:
         return True
 
 

@@ -81,7 +81,7 @@ class VersionVectors(Model):
             if dot and self.is_replaced(dot, c, r):
                 r.versions[other] = None
         r.versions[c] = Dot(r, r.knows[r])
-        self.learn(r, c.context)
+        self.merge_vector(r, c.context)
 
     def is_replaced(self, dot: Dot, by: Client, at: Replica) -> bool:
         return dot.number <= by.context[dot.replica]
@@ -94,9 +94,9 @@ class VersionVectors(Model):
         require(r is not to)
         for c in self.all(Client):
             to.versions[c] = self.merged(r, to, c)
-        self.learn(to, r.knows)
+        self.merge_vector(to, r.knows)
 
-    def learn(self, r: Replica, known: dict[Replica, int]) -> None:
+    def merge_vector(self, r: Replica, known: dict[Replica, int]) -> None:
         for other, number in known.items():
             r.knows[other] = max(r.knows[other], number)
 
@@ -116,16 +116,16 @@ class VersionVectors(Model):
         return not c.wrote or is_there or any(other.wrote and c in other.saw for other in c.peers)
 
     @always
-    def nothing_comes_back(self, r: Replica, old: Client, new: Client) -> bool:
+    def no_resurrection(self, r: Replica, old: Client, new: Client) -> bool:
         """No replica holds a version together with one that has overwritten it."""
         return old not in new.saw or not (r.versions[old] and r.versions[new])
 
     @recoverable
-    def agreed(self, a: Replica, b: Replica) -> bool:
+    def can_converge(self, a: Replica, b: Replica) -> bool:
         return a.versions == b.versions
 
     @sometimes
-    def keeps_both(self, r: Replica) -> bool:
+    def keeps_siblings(self, r: Replica) -> bool:
         return all(r.versions.values())
 
 
@@ -133,15 +133,15 @@ class VersionVectors(Model):
 
 
 @mutant(of=VersionVectors, breaks="nothing_lost", steps=2)
-class ForgetsWhatWasRead(VersionVectors):
+class OverwritesSiblings(VersionVectors):
     """A write replaces all versions that its replica coordinated, even concurrent ones."""
 
     def is_replaced(self, dot: Dot, by: Client, at: Replica) -> bool:
         return dot.replica is at or super().is_replaced(dot, by, at)
 
 
-@mutant(of=VersionVectors, breaks="nothing_comes_back", steps=4)
-class KeepsWhatEitherHas(VersionVectors):
+@mutant(of=VersionVectors, breaks="no_resurrection", steps=4)
+class UnionMerge(VersionVectors):
     """The merge is a union of siblings, so an item removed from the shopping cart reappears."""
 
     def merged(self, a: Replica, b: Replica, c: Client) -> Dot | None:
@@ -149,7 +149,7 @@ class KeepsWhatEitherHas(VersionVectors):
 
 
 @mutant(of=VersionVectors, breaks="nothing_lost", steps=5)
-class BeginsAnew(VersionVectors):
+class ReusesIdAfterDataLoss(VersionVectors):
     """A replica loses its disk but keeps its id, so its new writes reuse dots and are discarded.
 
     Since version 2.1, Riak gives such a replica a new id.

@@ -96,10 +96,10 @@ class ViewstampedReplication(Model):
     def on_prepare(self, r: Replica, m: Prepare) -> None:
         require(self.takes_part(r) and m.view >= r.view)
         require(m.view > r.last or len(m.log) > len(r.log))
-        self.work(r, m.view, m.log)
+        self.become_normal(r, m.view, m.log)
         r.reply(m, PrepareOk(view=m.view, length=len(m.log)))
 
-    def work(self, r: Replica, view: int, log: Log) -> None:
+    def become_normal(self, r: Replica, view: int, log: Log) -> None:
         r.status, r.view, r.last, r.log = "normal", view, view, log
 
     @receive
@@ -115,9 +115,9 @@ class ViewstampedReplication(Model):
     def start_view_change(self, r: Replica) -> None:
         """Time out on the primary."""
         require(self.takes_part(r) and r.view < self.views)
-        self.join(r, r.view + 1)
+        self.enter_view_change(r, r.view + 1)
 
-    def join(self, r: Replica, view: int) -> None:
+    def enter_view_change(self, r: Replica, view: int) -> None:
         r.status, r.view = "view change", view
         r.broadcast(StartViewChange(view=view))
 
@@ -126,7 +126,7 @@ class ViewstampedReplication(Model):
         """Send DoViewChange after f StartViewChange messages from other replicas."""
         require(self.takes_part(r) and m.view >= r.view)
         if m.view > r.view:
-            self.join(r, m.view)
+            self.enter_view_change(r, m.view)
         require(r.status == "view change")
         if len(self.in_flight(StartViewChange, dst=r, view=m.view)) >= self.replicas // 2:
             r.send(self.primary(m.view), DoViewChange(view=m.view, last=r.last, log=r.log))
@@ -135,16 +135,16 @@ class ViewstampedReplication(Model):
     def on_do_view_change(self, r: Replica, m: DoViewChange) -> None:
         """Start the view after f + 1 DoViewChange messages, with the best of their logs."""
         require(r.status == "view change" and r.view == m.view)
-        told = self.most(self.in_flight(DoViewChange, dst=r, view=m.view))
+        told = self.choose_quorum(self.in_flight(DoViewChange, dst=r, view=m.view))
         require(m in told)
-        self.work(r, m.view, max(told, key=self.worth).log)
+        self.become_normal(r, m.view, max(told, key=self.log_rank).log)
         r.broadcast(Prepare(view=r.view, log=r.log))
 
-    def worth(self, m: DoViewChange) -> tuple[int, ...]:
+    def log_rank(self, m: DoViewChange) -> tuple[int, ...]:
         """Rank logs by their latest normal view, and then by length."""
         return m.last, len(m.log)
 
-    def most(self, answers: Iterable[Answer]) -> tuple[Answer, ...]:
+    def choose_quorum(self, answers: Iterable[Answer]) -> tuple[Answer, ...]:
         """Choose a quorum: messages from f + 1 different replicas."""
         some = choose(combinations(answers, self.replicas // 2 + 1))
         require(self.is_majority({m.src for m in some}, Replica))
@@ -174,9 +174,9 @@ class ViewstampedReplication(Model):
     def on_recovery_response(self, r: Replica, m: RecoveryResponse) -> None:
         """Adopt the log of the latest view's primary, unless that view is older than the durable one."""
         require(r.status == "recovering" and m.nonce == r.nonce and m.view >= r.view)
-        told = self.most(self.in_flight(RecoveryResponse, dst=r, nonce=r.nonce))
+        told = self.choose_quorum(self.in_flight(RecoveryResponse, dst=r, nonce=r.nonce))
         require(m in told and m.view == max(each.view for each in told) and m.src is self.primary(m.view))
-        self.work(r, m.view, m.log)
+        self.become_normal(r, m.view, m.log)
 
     # -- properties
 
@@ -187,7 +187,7 @@ class ViewstampedReplication(Model):
         return r.status != "normal" or not is_due or r.log[: len(self.committed)] == self.committed
 
     @sometimes
-    def goes_on(self, r: Replica) -> bool:
+    def commit_survives_view_change(self, r: Replica) -> bool:
         """A committed operation is carried into a later view."""
         return r.view > self.told_in and r.status == "normal" and r.log == self.committed != ()
 
@@ -205,7 +205,7 @@ class ViewstampedReplication(Model):
         return r.log[: len(log)] == log
 
     @sometimes
-    def commits_without(self, r: Replica) -> bool:
+    def commits_without_a_replica(self, r: Replica) -> bool:
         """The others change the view and commit, while this replica takes no part."""
         return self.told_in > 0 and r.view == 0 and r.status == "normal"
 
@@ -228,7 +228,7 @@ class ForgetfulReplica(Replica):
 
 
 @mutant(of=ViewstampedReplication, breaks="nothing_lost", steps=17, params={"crashes": 2})
-class WritesNothing(ViewstampedReplication):
+class VolatileViewNumber(ViewstampedReplication):
     """The view-number is not durable, as in the paper of 2012.
 
     Two replicas in turn start a view change, crash, and recover into the old view, while their view-change
@@ -238,13 +238,13 @@ class WritesNothing(ViewstampedReplication):
     replica = ForgetfulReplica
 
     @bound
-    def most_take_part(self) -> bool:
+    def majority_is_up(self) -> bool:
         """At most f replicas are down at once, as the protocol assumes."""
         return self.is_majority([r for r in self.all(Replica) if self.takes_part(r)], Replica)
 
 
 @mutant(of=ViewstampedReplication, breaks="nothing_lost", steps=15, params={"crashes": 2})
-class HasNoNonce(ViewstampedReplication):
+class ReusesNonce(ViewstampedReplication):
     """The nonce is reused, so a second recovery accepts the responses to the first."""
 
     def next_nonce(self, r: Replica) -> int:
@@ -252,7 +252,7 @@ class HasNoNonce(ViewstampedReplication):
 
 
 @mutant(of=ViewstampedReplication, breaks="nothing_lost", steps=8)
-class JoinsTooSoon(ViewstampedReplication):
+class JoinsBeforeRecovery(ViewstampedReplication):
     """A replica joins a view change before it has recovered, with an empty log: TAPIR's issue 15."""
 
     def takes_part(self, r: Replica) -> bool:
@@ -260,7 +260,7 @@ class JoinsTooSoon(ViewstampedReplication):
 
 
 @mutant(of=ViewstampedReplication, breaks="nothing_lost", steps=9)
-class AnswersTooSoon(ViewstampedReplication):
+class RepliesWhileNotNormal(ViewstampedReplication):
     """A replica answers a Recovery while its own status is not normal, with a log that may be stale."""
 
     def may_answer(self, r: Replica) -> bool:
@@ -268,8 +268,8 @@ class AnswersTooSoon(ViewstampedReplication):
 
 
 @mutant(of=ViewstampedReplication, breaks="nothing_lost", steps=12, params={"views": 2, "crashes": 0})
-class TheLongestLogWins(ViewstampedReplication):
+class LongestLogWins(ViewstampedReplication):
     """The new primary picks the longest log, whatever its view."""
 
-    def worth(self, m: DoViewChange) -> tuple[int, ...]:
+    def log_rank(self, m: DoViewChange) -> tuple[int, ...]:
         return (len(m.log),)

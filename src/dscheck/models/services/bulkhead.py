@@ -100,12 +100,12 @@ class Bulkhead(Model):
     # -- what must hold
 
     @always
-    def spared(self) -> bool:
+    def bounded_review_calls(self) -> bool:
         """The review service has at most `size` concurrent calls."""
         return sum(r.places for r in self.all(Review)) <= self.size
 
     @recoverable
-    def free_again(self, pool: Pool) -> bool:
+    def pool_can_drain(self, pool: Pool) -> bool:
         return self.taken[pool] == 0
 
     @eventually
@@ -118,7 +118,7 @@ class Bulkhead(Model):
         return 0 <= self.taken[pool] <= self.size
 
     @sometimes
-    def goes_on(self, r: Order) -> bool:
+    def serves_despite_full_pool(self, r: Order) -> bool:
         """An order is answered while the pool for reviews is exhausted."""
         return r.is_done and self.taken["reviews"] == min(self.size, self.reviews)
 
@@ -134,16 +134,16 @@ class SharesOnePool(Bulkhead):
         return ("orders", "stock") if isinstance(r, Order) else ("orders",)
 
 
-@mutant(of=Bulkhead, breaks="free_again", steps=2)
-class CallsItselfInside(Bulkhead):
+@mutant(of=Bulkhead, breaks="pool_can_drain", steps=2)
+class NestedCallSharesPool(Bulkhead):
     """The nested call takes a second slot of the same pool, and the orders deadlock."""
 
     def pools(self, r: Request) -> tuple[Pool, ...]:
         return ("orders", "orders") if isinstance(r, Order) else ("reviews",)
 
 
-@mutant(of=Bulkhead, breaks="free_again", steps=2)
-class LosesAPlace(Bulkhead):
+@mutant(of=Bulkhead, breaks="pool_can_drain", steps=2)
+class LeaksSlot(Bulkhead):
     """A timeout leaks its slot, so the pool shrinks."""
 
     def give_up(self, r: Review) -> None:
@@ -151,8 +151,8 @@ class LosesAPlace(Bulkhead):
         r.places, r.is_done = 0, True
 
 
-@mutant(of=Bulkhead, breaks="spared", steps=4)
-class LeavesTheCallRunning(Bulkhead):
+@mutant(of=Bulkhead, breaks="bounded_review_calls", steps=4)
+class NoCancellation(Bulkhead):
     """A timeout frees the slot without cancelling the call, so calls pile up at the slow service."""
 
     def give_up(self, r: Review) -> None:

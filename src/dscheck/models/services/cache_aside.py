@@ -127,7 +127,7 @@ class CacheAside(Model):
         return self.cached in (None, self.database) or is_written
 
     @sometimes
-    def caches_what_was_written(self, w: Writer) -> bool:
+    def caches_a_write(self, w: Writer) -> bool:
         return w.phase == "done" and self.cached == w.name
 
 
@@ -176,7 +176,7 @@ class MortalWriter(Writer):
 
 
 @mutant(of=CacheAside, breaks="coherent", steps=5)
-class LosesAWriter(CacheAside):
+class CrashBeforeInvalidation(CacheAside):
     """A writer crashes before it invalidates. The paper also invalidates from the commit log (4.1)."""
 
     writer = MortalWriter

@@ -81,7 +81,7 @@ class CacheStampede(Model):
     # -- expiry
 
     @action
-    def run_out(self) -> None:
+    def expire_entry(self) -> None:
         """Expire the entry."""
         require(self.is_full)
         self.is_full = False
@@ -95,19 +95,19 @@ class CacheStampede(Model):
     # -- what must hold
 
     @always
-    def one_loads(self, a: Client, b: Client) -> bool:
+    def single_loader(self, a: Client, b: Client) -> bool:
         """At most one client is loading, apart from those whose lock has expired."""
         both = a is not b and a.state == b.state == "loading"
         return not both or a.is_late or b.is_late
 
     @every_step
-    def loads_what_is_missing(self, c: Client) -> bool:
+    def no_redundant_load(self, c: Client) -> bool:
         """No client starts to load while the entry is cached."""
         begins = c.state == "loading" and before(lambda: c.state) != "loading"
         return not begins or not self.is_full
 
     @recoverable
-    def comes_back(self) -> bool:
+    def can_refill(self) -> bool:
         return self.is_full
 
     @sometimes
@@ -118,8 +118,8 @@ class CacheStampede(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=CacheStampede, breaks="one_loads", steps=4)
-class EverybodyLoads(CacheStampede):
+@mutant(of=CacheStampede, breaks="single_loader", steps=4)
+class NoLock(CacheStampede):
     """There is no lock: all clients that miss query the database at once."""
 
     def take_lock(self, c: Client) -> None:
@@ -127,15 +127,15 @@ class EverybodyLoads(CacheStampede):
         c.state = "loading"
 
 
-@mutant(of=CacheStampede, breaks="loads_what_is_missing", steps=5)
-class LooksOnlyOnce(CacheStampede):
+@mutant(of=CacheStampede, breaks="no_redundant_load", steps=5)
+class NoDoubleCheck(CacheStampede):
     """The cache is not checked again under the lock, so all clients load, one after another."""
 
     def must_load(self) -> bool:
         return True
 
 
-@mutant(of=CacheStampede, breaks="one_loads", steps=9)
+@mutant(of=CacheStampede, breaks="single_loader", steps=9)
 class ReleasesAnyLock(CacheStampede):
     """A client whose lock has expired releases its successor's, and admits a third client."""
 
@@ -143,8 +143,8 @@ class ReleasesAnyLock(CacheStampede):
         self.lock = None
 
 
-@mutant(of=CacheStampede, breaks="comes_back", steps=3)
-class LocksWithoutEnd(CacheStampede):
+@mutant(of=CacheStampede, breaks="can_refill", steps=3)
+class NoLockExpiry(CacheStampede):
     """The lock never expires: after its holder crashes, the entry is never loaded."""
 
     unlock = None  # type: ignore[assignment]

@@ -70,7 +70,7 @@ class CircuitBreaker(Model):
     # -- callers, and the breaker that they share
 
     @action
-    def ask(self, c: Caller) -> None:
+    def start_call(self, c: Caller) -> None:
         require(c.call == "none" and self.admits())
         c.call = "sent"
         self.current.add(c)
@@ -80,43 +80,43 @@ class CircuitBreaker(Model):
         return self.breaker == "closed" or (self.breaker == "half-open" and not self.current)
 
     @action
-    def hear(self, c: Caller) -> None:
+    def receive_outcome(self, c: Caller) -> None:
         """Receive the outcome of a call."""
         require(c.call in ("answered", "failed"))
         if self.is_current(c):
-            self.judge(c.call == "answered")
-        self.end(c)
+            self.record_outcome(c.call == "answered")
+        self.end_call(c)
 
     @action
     def give_up(self, c: Caller) -> None:
         """Time out, which counts as a failure."""
         require(c.call == "sent")
         if self.is_current(c):
-            self.judge(False)
-        self.end(c)
+            self.record_outcome(False)
+        self.end_call(c)
 
-    def end(self, c: Caller) -> None:
+    def end_call(self, c: Caller) -> None:
         c.call = "none"
         self.current.discard(c)
 
     def is_current(self, c: Caller) -> bool:
         return c in self.current
 
-    def judge(self, is_good: bool) -> None:
+    def record_outcome(self, is_good: bool) -> None:
         """Count an outcome, and change the state if necessary."""
         self.failed = 0 if is_good else self.failed + 1
         if self.breaker == "half-open":
-            self.turn("closed" if is_good else "open")
+            self.change_state("closed" if is_good else "open")
         elif self.failed == self.errors:
-            self.turn("open")
+            self.change_state("open")
 
     @action
     def try_again(self) -> None:
         """End the pause."""
         require(self.breaker == "open")
-        self.turn("half-open")
+        self.change_state("half-open")
 
-    def turn(self, state: Literal["closed", "open", "half-open"]) -> None:
+    def change_state(self, state: Literal["closed", "open", "half-open"]) -> None:
         self.breaker, self.failed = state, 0
         self.current.clear()
         self.proof &= state != "open"
@@ -124,7 +124,7 @@ class CircuitBreaker(Model):
     # -- what must hold
 
     @always
-    def closes_on_evidence(self) -> bool:
+    def closes_only_after_success(self) -> bool:
         """The breaker is closed only if a call has succeeded since it last opened."""
         return self.breaker != "closed" or self.proof
 
@@ -160,15 +160,15 @@ class CircuitBreaker(Model):
         return self.breaker == "open" or self.failed == before(lambda: self.failed) + 1
 
     @sometimes
-    def tries(self) -> bool:
+    def makes_trial_call(self) -> bool:
         return self.breaker == "half-open" and len(self.current) == 1
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=CircuitBreaker, breaks="closes_on_evidence", steps=8)
-class BelievesLateAnswers(CircuitBreaker):
+@mutant(of=CircuitBreaker, breaks="closes_only_after_success", steps=8)
+class CountsStaleReplies(CircuitBreaker):
     """A late reply from before the outage closes the breaker while the service is still down."""
 
     def is_current(self, c: Caller) -> bool:
@@ -176,7 +176,7 @@ class BelievesLateAnswers(CircuitBreaker):
 
 
 @mutant(of=CircuitBreaker, breaks="one_trial", steps=7)
-class LetsEverybodyTry(CircuitBreaker):
+class UnlimitedTrialCalls(CircuitBreaker):
     """The half-open breaker admits all calls, which overload the recovering service."""
 
     def admits(self) -> bool:
@@ -184,7 +184,7 @@ class LetsEverybodyTry(CircuitBreaker):
 
 
 @mutant(of=CircuitBreaker, breaks="can_close", steps=10)
-class ForgetsTheTrial(CircuitBreaker):
+class IgnoresTrialTimeout(CircuitBreaker):
     """A timeout of the trial call is not reported, so the breaker stays half-open forever."""
 
     def give_up(self, c: Caller) -> None:

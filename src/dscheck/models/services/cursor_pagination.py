@@ -55,7 +55,7 @@ class CursorPagination(Model):
     @action
     def next_page(self) -> None:
         require(not self.done)
-        page = self.rest()[: self.size]
+        page = self.remaining_rows()[: self.size]
         for row in page:
             self.given[row] += 1
         if page:
@@ -63,21 +63,21 @@ class CursorPagination(Model):
         else:
             self.done = True
 
-    def rest(self) -> list[Row]:
+    def remaining_rows(self) -> list[Row]:
         return [row for row in self.present if self.cursor is None or row > self.cursor]
 
     # -- what must hold
 
     @always
-    def nothing_twice(self, row: Row) -> bool:
+    def no_duplicates(self, row: Row) -> bool:
         return self.given[row] <= 1
 
     @always
-    def nothing_left_out(self, row: Row) -> bool:
+    def nothing_skipped(self, row: Row) -> bool:
         return not self.done or row in self.missed or self.given[row] > 0
 
     @sometimes
-    def all_given(self) -> bool:
+    def all_returned(self) -> bool:
         return all(self.given.values())
 
     @sometimes
@@ -91,27 +91,27 @@ class CursorPagination(Model):
 class ByOffset(CursorPagination):
     """Offset pagination, as with LIMIT and OFFSET."""
 
-    def rest(self) -> list[Row]:
+    def remaining_rows(self) -> list[Row]:
         return list(self.present)[sum(self.given.values()) :]
 
 
-@mutant(of=CursorPagination, breaks="nothing_twice", steps=3)
-class CountsWhatWasGiven(ByOffset):
+@mutant(of=CursorPagination, breaks="no_duplicates", steps=3)
+class OffsetWithInserts(ByOffset):
     """Offset pagination: an insert before the offset repeats the last row of the previous page."""
 
     delete = None  # type: ignore[assignment]
 
 
-@mutant(of=CursorPagination, breaks="nothing_left_out", steps=4)
-class CountsWhatIsGone(ByOffset):
+@mutant(of=CursorPagination, breaks="nothing_skipped", steps=4)
+class OffsetWithDeletes(ByOffset):
     """Offset pagination: a delete before the offset shifts the next row, which is skipped."""
 
     insert = None  # type: ignore[assignment]
 
 
-@mutant(of=CursorPagination, breaks="nothing_left_out", steps=3)
-class RemembersOnlyTheTime(CursorPagination):
+@mutant(of=CursorPagination, breaks="nothing_skipped", steps=3)
+class NonUniqueCursor(CursorPagination):
     """The cursor is only a timestamp: a row is skipped if a page ends between two equal ones."""
 
-    def rest(self) -> list[Row]:
+    def remaining_rows(self) -> list[Row]:
         return [row for row in self.present if self.cursor is None or row.time > self.cursor.time]

@@ -65,13 +65,13 @@ class DnsFailover(Model):
 
     @action
     def tick(self) -> None:
-        for cache in self.forgetful():
+        for cache in self.expiring_caches():
             if cache.left > 0:
                 cache.left -= 1
         if self.record == "new" and self.since < self.ttl:
             self.since += 1
 
-    def forgetful(self) -> Sequence[Cache]:
+    def expiring_caches(self) -> Sequence[Cache]:
         """Return the caches whose entries expire."""
         return self.all(Cache)
 
@@ -87,7 +87,7 @@ class DnsFailover(Model):
         return self.ttl
 
     @action
-    def ask(self, c: Client, r: Resolver) -> None:
+    def query(self, c: Client, r: Resolver) -> None:
         """Query the resolver."""
         require(c.left == 0 and r.left > 0)
         c.address = r.address
@@ -100,35 +100,35 @@ class DnsFailover(Model):
     # -- what must hold
 
     @always
-    def in_time(self, c: Client) -> bool:
+    def fails_over_within_ttl(self, c: Client) -> bool:
         return self.since < self.ttl or c.left == 0 or c.address == "new"
 
     @sometimes
-    def arrives(self, c: Client) -> bool:
+    def uses_new_address(self, c: Client) -> bool:
         return self.since == self.ttl and c.address == "new"
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=DnsFailover, breaks="in_time", steps=6)
-class KeepsItForEver(DnsFailover):
+@mutant(of=DnsFailover, breaks="fails_over_within_ttl", steps=6)
+class NoExpiry(DnsFailover):
     """A client caches the address forever, as Java does by default under a security manager."""
 
-    def forgetful(self) -> Sequence[Cache]:
+    def expiring_caches(self) -> Sequence[Cache]:
         return self.all(Resolver)
 
 
-@mutant(of=DnsFailover, breaks="in_time", steps=6)
-class BeginsAnew(DnsFailover):
+@mutant(of=DnsFailover, breaks="fails_over_within_ttl", steps=6)
+class RestartsTtl(DnsFailover):
     """A client restarts the full TTL, although the resolver has already used a part of it."""
 
     def time_left(self, r: Resolver) -> int:
         return self.ttl
 
 
-@mutant(of=DnsFailover, breaks="in_time", steps=6)
-class ShortensItTooLate(DnsFailover):
+@mutant(of=DnsFailover, breaks="fails_over_within_ttl", steps=6)
+class LowersTtlTooLate(DnsFailover):
     """The TTL is lowered only with the failover, so the old address is cached for the old TTL."""
 
     def time_to_live(self) -> int:

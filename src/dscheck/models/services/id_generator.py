@@ -76,21 +76,21 @@ class IdGenerator(Model):
 
     @action
     def make_id(self, s: Server) -> None:
-        require(self.made < self.ids and self.is_time(s))
+        require(self.made < self.ids and self.clock_has_caught_up(s))
         if s.clock != s.last:
             s.last, s.serial = s.clock, 0
-        require(self.has_room(s))
+        require(self.has_sequence_number(s))
         self.made += 1
-        self.ids_made.add(Id(s.last, self.number(s), s.serial % self.room))
+        self.ids_made.add(Id(s.last, self.worker_id(s), s.serial % self.room))
         s.serial += 1
 
-    def is_time(self, s: Server) -> bool:
+    def clock_has_caught_up(self, s: Server) -> bool:
         return s.clock >= s.last
 
-    def has_room(self, s: Server) -> bool:
+    def has_sequence_number(self, s: Server) -> bool:
         return s.serial < self.room
 
-    def number(self, s: Server) -> int:
+    def worker_id(self, s: Server) -> int:
         return self.all(Server).index(s)
 
     # -- what must hold
@@ -108,10 +108,10 @@ class IdGenerator(Model):
 
 
 @mutant(of=IdGenerator, breaks="unique", steps=2)
-class SharesANumber(IdGenerator):
+class DuplicateWorkerIds(IdGenerator):
     """All servers are configured with the same worker id."""
 
-    def number(self, s: Server) -> int:
+    def worker_id(self, s: Server) -> int:
         return 0
 
 
@@ -123,23 +123,23 @@ class ForgetfulServer(Server):
 
 
 @mutant(of=IdGenerator, breaks="unique", steps=3)
-class RestartsAtOnce(IdGenerator):
+class VolatileTimestamp(IdGenerator):
     """A server restarts within one clock tick, and generates the same ids again."""
 
     server = ForgetfulServer
 
 
 @mutant(of=IdGenerator, breaks="unique", steps=5)
-class TrustsItsClock(IdGenerator):
+class NoClockRollbackCheck(IdGenerator):
     """A server does not detect that its clock was set back."""
 
-    def is_time(self, s: Server) -> bool:
+    def clock_has_caught_up(self, s: Server) -> bool:
         return True
 
 
 @mutant(of=IdGenerator, breaks="unique", steps=3)
-class RunsOver(IdGenerator):
+class SequenceOverflow(IdGenerator):
     """The sequence number wraps around instead of waiting for the next tick."""
 
-    def has_room(self, s: Server) -> bool:
+    def has_sequence_number(self, s: Server) -> bool:
         return True

@@ -152,7 +152,7 @@ class LeaseLock(Model):
         return s.value == s.writes
 
     @sometimes
-    def all_count(self, s: Storage) -> bool:
+    def all_increments_applied(self, s: Storage) -> bool:
         return s.value == self.leases
 
 
@@ -182,14 +182,14 @@ class ForgetfulLockService(LockService):
 
 
 @mutant(of=LeaseLock, breaks="no_lost_update", steps=13)
-class UsesTokensAgain(LeaseLock):
+class ReusesTokens(LeaseLock):
     """The lock service reuses tokens after a crash."""
 
     lock_class = ForgetfulLockService
 
 
 @mutant(of=LeaseLock, breaks="mutual_exclusion", steps=7)
-class PromisesTooMuch(LeaseLock):
+class ClaimsMutualExclusion(LeaseLock):
     """The same lock with a claim of mutual exclusion: two clients can both have a token."""
 
     @always

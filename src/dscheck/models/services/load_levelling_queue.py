@@ -61,7 +61,7 @@ class LoadLevellingQueue(Model):
         self.pass_time(choose((0, 1)))
 
     @action(fair=False)
-    def burst_in(self) -> None:
+    def tick_with_burst(self) -> None:
         """Advance time, with a burst of new users."""
         require(self.past < self.bursts)
         self.past += 1
@@ -85,20 +85,20 @@ class LoadLevellingQueue(Model):
         """Process up to `speed` requests, oldest first."""
         left = self.speed
         for at, requests in enumerate(queue):
-            if len(queue) - at > self.patience and self.passes_over():
+            if len(queue) - at > self.patience and self.sheds_expired():
                 queue[at] = 0
             else:
                 queue[at] -= min(requests, left)
                 left -= min(requests, left)
 
-    def passes_over(self) -> bool:
+    def sheds_expired(self) -> bool:
         """Return whether the worker drops expired requests, which takes no time."""
         return True
 
     # -- what must hold
 
     @always
-    def fits(self) -> bool:
+    def within_capacity(self) -> bool:
         return sum(self.queue) <= self.room
 
     @eventually_always
@@ -115,7 +115,7 @@ class LoadLevellingQueue(Model):
     @always
     def sheds_all_expired(self) -> bool:
         """With load shedding, no request stays queued after the tick in which it expires."""
-        return not self.passes_over() or len(self.queue) <= self.patience
+        return not self.sheds_expired() or len(self.queue) <= self.patience
 
     @sometimes
     def catches_up(self) -> bool:
@@ -130,19 +130,19 @@ class LoadLevellingQueue(Model):
 
 
 @mutant(of=LoadLevellingQueue, breaks="recovers", steps=4)
-class DoesWhatIsTooOld(LoadLevellingQueue):
+class NoLoadShedding(LoadLevellingQueue):
     """The worker processes expired requests too, so it stays behind and all users keep retrying.
 
     It recovers without retries (`--no-retries`), or if the queue is too short for a request to expire
     (`--room 4`).
     """
 
-    def passes_over(self) -> bool:
+    def sheds_expired(self) -> bool:
         return False
 
 
-@mutant(of=LoadLevellingQueue, breaks="fits", steps=2)
-class HasNoLimit(LoadLevellingQueue):
+@mutant(of=LoadLevellingQueue, breaks="within_capacity", steps=2)
+class UnboundedQueue(LoadLevellingQueue):
     """The queue is unbounded, and grows until memory is exhausted."""
 
     bursts: int = param(2, "number of bursts", least=1)

@@ -71,7 +71,7 @@ class PaymentLedger(Model):
         r.state = "sent"
 
     @action
-    def hear(self, r: Request, answer: Answer) -> None:
+    def receive_response(self, r: Request, answer: Answer) -> None:
         """Receive a response."""
         require(r.state == answer and self.told is None)
         self.told = answer
@@ -79,7 +79,7 @@ class PaymentLedger(Model):
     @action
     def earn(self) -> None:
         require(self.balance["bank"] == 0)
-        self.move("bank", "customer", 2)
+        self.transfer("bank", "customer", 2)
 
     # -- the payment service
 
@@ -95,19 +95,19 @@ class PaymentLedger(Model):
         require(r.state == "looked up")
         answer = self.answers[self.key(r)] or self.charge()
         r.state = answer
-        self.remember(self.key(r), answer)
+        self.store_response(self.key(r), answer)
 
     def charge(self) -> Answer:
         if self.balance["customer"] < 1:
             return "declined"
-        self.move("customer", "shop", 1)
+        self.transfer("customer", "shop", 1)
         return "paid"
 
-    def move(self, source: Account, target: Account, amount: int) -> None:
+    def transfer(self, source: Account, target: Account, amount: int) -> None:
         self.balance[source] -= amount
         self.balance[target] += amount
 
-    def remember(self, key: Request, answer: Answer) -> None:
+    def store_response(self, key: Request, answer: Answer) -> None:
         self.answers[key] = answer
 
     # -- what must hold
@@ -117,7 +117,7 @@ class PaymentLedger(Model):
         return self.balance["shop"] <= 1
 
     @always
-    def told_the_truth(self) -> bool:
+    def response_matches_ledger(self) -> bool:
         return self.told is None or (self.told == "paid") == (self.balance["shop"] == 1)
 
     @always
@@ -135,11 +135,11 @@ class PaymentLedger(Model):
         return before(lambda: r.state) != "new" or r.state in ("new", "sent")
 
     @sometimes
-    def hears(self, answer: Answer) -> bool:
+    def receives_outcome(self, answer: Answer) -> bool:
         return self.told == answer
 
     @sometimes
-    def answers_again(self) -> bool:
+    def replays_response(self) -> bool:
         return all(r.state == "paid" for r in self.all(Request))
 
 
@@ -147,7 +147,7 @@ class PaymentLedger(Model):
 
 
 @mutant(of=PaymentLedger, breaks="charged_once", steps=7)
-class MakesANewKey(PaymentLedger):
+class KeyPerRequest(PaymentLedger):
     """The shop generates a key for each request instead of each payment."""
 
     def key(self, r: Request) -> Request:
@@ -155,17 +155,17 @@ class MakesANewKey(PaymentLedger):
 
 
 @mutant(of=PaymentLedger, breaks="charged_once", steps=7)
-class LooksOnlyOnce(PaymentLedger):
+class CheckThenAct(PaymentLedger):
     """The key is checked outside the transaction, so two concurrent requests can both charge."""
 
     def pay(self, r: Request) -> None:
         require(r.state == "looked up")
         r.state = self.charge()
-        self.remember(self.key(r), r.state)
+        self.store_response(self.key(r), r.state)
 
 
-@mutant(of=PaymentLedger, breaks="told_the_truth", steps=5)
-class TakesSilenceForNo(PaymentLedger):
+@mutant(of=PaymentLedger, breaks="response_matches_ledger", steps=5)
+class TimeoutAsFailure(PaymentLedger):
     """The shop reports a timeout as a failed payment."""
 
     @action
@@ -174,17 +174,17 @@ class TakesSilenceForNo(PaymentLedger):
         self.told = "declined"
 
 
-@mutant(of=PaymentLedger, breaks="told_the_truth", steps=8)
-class ForgetsRefusals(PaymentLedger):
+@mutant(of=PaymentLedger, breaks="response_matches_ledger", steps=8)
+class StoresOnlySuccesses(PaymentLedger):
     """Only successes are stored, so a retry can be charged after the shop has received a refusal."""
 
-    def remember(self, key: Request, answer: Answer) -> None:
+    def store_response(self, key: Request, answer: Answer) -> None:
         if answer == "paid":
             self.answers[key] = answer
 
 
 @mutant(of=PaymentLedger, breaks="balanced", steps=4)
-class CreditsLater(PaymentLedger):
+class NonAtomicTransfer(PaymentLedger):
     """Debit and credit are separate transactions: money is missing in between, or after a crash."""
 
     debited: bool = var(False)

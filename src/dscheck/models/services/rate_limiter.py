@@ -57,9 +57,9 @@ class RateLimiter(Model):
     def request(self, g: Gateway) -> None:
         """Admit a request. A rejection changes nothing, and so is not modelled."""
         require(self.count < self.limit)
-        self.let_through()
+        self.admit()
 
-    def let_through(self) -> None:
+    def admit(self) -> None:
         self.count += 1
         self.passed += 1
         self.start_window()
@@ -77,11 +77,11 @@ class RateLimiter(Model):
     # -- what must hold
 
     @always
-    def keeps_the_limit(self) -> bool:
+    def within_limit(self) -> bool:
         return self.passed <= self.limit
 
     @recoverable
-    def lets_through(self) -> bool:
+    def can_admit(self) -> bool:
         """The client is never blocked forever."""
         return self.count < self.limit
 
@@ -93,23 +93,23 @@ class RateLimiter(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=RateLimiter, breaks="keeps_the_limit", steps=4, params={"limit": 1})
-class ReadsThenCounts(RateLimiter):
+@mutant(of=RateLimiter, breaks="within_limit", steps=4, params={"limit": 1})
+class CheckThenAct(RateLimiter):
     """Check and increment are separate commands, so two gateways can read the same count."""
 
     @action
-    def look(self, g: Gateway) -> None:
+    def check_count(self, g: Gateway) -> None:
         require(not g.busy and self.count < self.limit)
         g.busy = True
 
     def request(self, g: Gateway) -> None:
         require(g.busy)
         g.busy = False
-        self.let_through()
+        self.admit()
 
 
-@mutant(of=RateLimiter, breaks="lets_through", steps=2, params={"limit": 1})
-class SetsTheEndLater(RateLimiter):
+@mutant(of=RateLimiter, breaks="can_admit", steps=2, params={"limit": 1})
+class NonAtomicExpiry(RateLimiter):
     """INCR, then EXPIRE: after a crash in between, the counter never expires and blocks the client."""
 
     crashes: int = budget("crash", 1)
@@ -128,8 +128,8 @@ class SetsTheEndLater(RateLimiter):
         g.busy, self.has_end = False, True
 
 
-@mutant(of=RateLimiter, breaks="keeps_the_limit", steps=2, params={"limit": 1})
-class CountsForItself(RateLimiter):
+@mutant(of=RateLimiter, breaks="within_limit", steps=2, params={"limit": 1})
+class PerGatewayCounters(RateLimiter):
     """Each gateway has its own counter, so the effective limit grows with their number."""
 
     counts: dict[Gateway, Counter] = var(each(counter()))
@@ -137,7 +137,7 @@ class CountsForItself(RateLimiter):
     def request(self, g: Gateway) -> None:
         require(self.counts[g] < self.limit)
         self.counts[g] += 1
-        self.let_through()
+        self.admit()
 
     def end_window(self) -> None:
         super().end_window()

@@ -8,7 +8,7 @@ slow readers (see `cache_aside`).
 
 Facebook's memcache has all three mechanisms (Nishtala et al., "Scaling Memcache at Facebook", NSDI 2013,
 sections 3.2.1 and 5). Unlike those here, its markers have no version and can be evicted. The paper accepts
-both risks as rare; `TakesAnyMarkerAway` and `DropsMarkers` show them.
+both risks as rare; `UnversionedMarkers` and `EvictsMarkers` show them.
 
 There is one key, whose values are represented by their versions. A local write sets the marker, writes and
 invalidates in one step, where the paper has three.
@@ -78,13 +78,13 @@ class ReadReplicaCache(Model):
         require(self.primary <= self.writes)
         self.primary += 1
         self.written_here = self.primary
-        self.mark()
-        self.empty()
+        self.set_marker()
+        self.invalidate()
 
-    def mark(self) -> None:
+    def set_marker(self) -> None:
         self.marker = self.primary
 
-    def empty(self) -> None:
+    def invalidate(self) -> None:
         self.cached = 0
         for r in self.all(Reader):
             r.has_lease = False
@@ -99,27 +99,27 @@ class ReadReplicaCache(Model):
     @action
     def announce(self) -> None:
         """Invalidate the cache for the next replicated write."""
-        require(self.announced < self.known())
+        require(self.announced < self.invalidation_limit())
         self.announced += 1
-        self.empty()
-        if self.is_over():
+        self.invalidate()
+        if self.may_clear_marker():
             self.marker = 0
 
-    def known(self) -> int:
+    def invalidation_limit(self) -> int:
         return self.replica
 
-    def is_over(self) -> bool:
+    def may_clear_marker(self) -> bool:
         return self.marker <= self.replica
 
     # -- readers
 
-    def source(self) -> int:
+    def read_database(self) -> int:
         return self.primary if self.marker else self.replica
 
     @action(fair=False)
     def miss(self, r: Reader) -> None:
         require(not self.cached and not r.fetched)
-        r.fetched, r.has_lease = self.source(), True
+        r.fetched, r.has_lease = self.read_database(), True
 
     @action
     def fill(self, r: Reader) -> None:
@@ -134,12 +134,12 @@ class ReadReplicaCache(Model):
     # -- what must hold
 
     @always
-    def reads_own_writes(self) -> bool:
+    def read_your_writes(self) -> bool:
         """A read would return nothing older than the last local write."""
-        return (self.cached or self.source()) >= self.written_here
+        return (self.cached or self.read_database()) >= self.written_here
 
     @eventually_always
-    def up_to_date(self) -> bool:
+    def converges(self) -> bool:
         return self.cached in (0, self.primary)
 
     @always
@@ -148,22 +148,22 @@ class ReadReplicaCache(Model):
         return max(self.replica, self.announced, self.cached) <= self.primary
 
     @sometimes
-    def asks_the_primary(self) -> bool:
+    def reads_from_primary(self) -> bool:
         return self.cached > self.replica
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ReadReplicaCache, breaks="up_to_date", steps=5)
-class AnnouncesTooSoon(ReadReplicaCache):
+@mutant(of=ReadReplicaCache, breaks="converges", steps=5)
+class InvalidatesBeforeReplication(ReadReplicaCache):
     """The cache is invalidated when the primary has the write, and refilled from the stale replica."""
 
-    def known(self) -> int:
+    def invalidation_limit(self) -> int:
         return self.primary
 
 
-@mutant(of=ReadReplicaCache, breaks="reads_own_writes", steps=3)
+@mutant(of=ReadReplicaCache, breaks="read_your_writes", steps=3)
 class FillsWithoutLease(ReadReplicaCache):
     """There are no leases: a slow reader caches a value that has been overwritten."""
 
@@ -171,24 +171,24 @@ class FillsWithoutLease(ReadReplicaCache):
         return True
 
 
-@mutant(of=ReadReplicaCache, breaks="reads_own_writes", steps=1)
-class LeavesNoMarker(ReadReplicaCache):
+@mutant(of=ReadReplicaCache, breaks="read_your_writes", steps=1)
+class NoRemoteMarker(ReadReplicaCache):
     """There is no remote marker: a user saves a change, and then reads the stale replica."""
 
-    def mark(self) -> None:
+    def set_marker(self) -> None:
         pass
 
 
-@mutant(of=ReadReplicaCache, breaks="reads_own_writes", steps=4)
-class TakesAnyMarkerAway(ReadReplicaCache):
+@mutant(of=ReadReplicaCache, breaks="read_your_writes", steps=4)
+class UnversionedMarkers(ReadReplicaCache):
     """Markers have no version: the first of two writes removes the marker of the second."""
 
-    def is_over(self) -> bool:
+    def may_clear_marker(self) -> bool:
         return True
 
 
-@mutant(of=ReadReplicaCache, breaks="reads_own_writes", steps=2)
-class DropsMarkers(ReadReplicaCache):
+@mutant(of=ReadReplicaCache, breaks="read_your_writes", steps=2)
+class EvictsMarkers(ReadReplicaCache):
     """Markers are stored in the cache, which may evict them like any other entry."""
 
     @action(fair=False)

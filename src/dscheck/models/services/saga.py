@@ -133,13 +133,13 @@ class Saga(Model):
     def on_cancel(self, s: Service, m: Cancel) -> None:
         if self.must_refund(s):
             s.paid -= 1
-        self.close(s)
+        self.record_cancellation(s)
         s.reply(m, Cancelled())
 
     def must_refund(self, s: Service) -> bool:
         return s.state == "booked"
 
-    def close(self, s: Service) -> None:
+    def record_cancellation(self, s: Service) -> None:
         """Record the cancellation, so that a late booking request is rejected."""
         s.state = "cancelled"
 
@@ -165,7 +165,7 @@ class Saga(Model):
         return before(lambda: t.state) in ("booking", t.state)
 
     @sometimes
-    def cancelled_before_it_was_booked(self, s: Service) -> bool:
+    def cancel_overtakes_booking(self, s: Service) -> bool:
         return s.state == "cancelled" and any(m.dst is s for m in self.in_flight(Book))
 
     @sometimes
@@ -185,13 +185,13 @@ class Saga(Model):
 class ForgetsTheCancellation(Saga):
     """A service does not record a cancellation that overtakes its booking, and then books."""
 
-    def close(self, s: Service) -> None:
+    def record_cancellation(self, s: Service) -> None:
         if s.state == "booked":
             s.state = "cancelled"
 
 
 @mutant(of=Saga, breaks="all_or_nothing", steps=4)
-class CancelsWhatWasConfirmed(Saga):
+class CompensatesOnlyConfirmed(Saga):
     """Only confirmed bookings are compensated, although a request that timed out may have succeeded."""
 
     def must_cancel(self, t: Trip, s: Service) -> bool:
@@ -205,14 +205,14 @@ class ForgetfulTrip(Trip):
 
 
 @mutant(of=Saga, breaks="all_or_nothing", steps=5)
-class KeepsItsLogInMemory(Saga):
+class VolatileSagaLog(Saga):
     """The saga log is volatile: after a crash, the orchestrator compensates nothing."""
 
     trip = ForgetfulTrip
 
 
 @mutant(of=Saga, breaks="paid_once", steps=4)
-class ChargesAgain(Saga):
+class NonIdempotentBooking(Saga):
     """Booking is not idempotent: a retried request is charged again."""
 
     def must_charge(self, s: Service) -> bool:
@@ -220,7 +220,7 @@ class ChargesAgain(Saga):
 
 
 @mutant(of=Saga, breaks="paid_once", steps=4)
-class RefundsBlindly(Saga):
+class UnconditionalRefund(Saga):
     """A service refunds on every cancellation, even if it has charged nothing."""
 
     def must_refund(self, s: Service) -> bool:

@@ -7,7 +7,7 @@ next refresh, so read-your-writes must wait for it.
 
 In Elasticsearch these are external versioning, `index.gc_deletes` (60 seconds) and `refresh=wait_for`. There
 is one document, no change is lost, and a tombstone stays until no change is in flight. A real index uses a
-timer instead; `ForgetsTheDeletion` shows a change that outlasts it.
+timer instead; `EarlyTombstoneRemoval` shows a change that outlasts it.
 """
 
 from __future__ import annotations
@@ -91,12 +91,12 @@ class SearchRefresh(Model):
         s.send(self.index, Change(version=s.version, exists=exists))
 
     @action
-    def tell(self, s: Service) -> None:
+    def acknowledge(self, s: Service) -> None:
         """Report to the user that the saved change is searchable."""
-        require(s.exists and s.told < s.version and self.can_be_found(s.version))
+        require(s.exists and s.told < s.version and self.is_searchable(s.version))
         s.told = s.version
 
-    def can_be_found(self, version: int) -> bool:
+    def is_searchable(self, version: int) -> bool:
         return self.index.found == version
 
     # -- the index
@@ -114,7 +114,7 @@ class SearchRefresh(Model):
         i.found = i.version if i.exists else 0
 
     @action(fair=False)
-    def forget(self, i: Index) -> None:
+    def remove_tombstone(self, i: Index) -> None:
         """Remove the tombstone, once no older change can arrive."""
         require(i.version and not i.exists and self.is_settled())
         i.version = 0
@@ -125,44 +125,44 @@ class SearchRefresh(Model):
     # -- what must hold
 
     @every_step
-    def never_goes_back(self, i: Index) -> bool:
+    def monotonic_reads(self, i: Index) -> bool:
         return not i.found or i.found >= before(lambda: i.found)
 
     @always
-    def finds_own_change(self, s: Service, i: Index) -> bool:
+    def read_your_writes(self, s: Service, i: Index) -> bool:
         return i.found >= s.told
 
     @eventually_always
-    def up_to_date(self, s: Service, i: Index) -> bool:
+    def converges(self, s: Service, i: Index) -> bool:
         return i.found == (s.version if s.exists else 0)
 
     @sometimes
-    def tells(self, s: Service) -> bool:
+    def acknowledges(self, s: Service) -> bool:
         return s.told == self.changes
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=SearchRefresh, breaks="never_goes_back", steps=6)
-class TakesWhateverComes(SearchRefresh):
+@mutant(of=SearchRefresh, breaks="monotonic_reads", steps=6)
+class NoVersionCheck(SearchRefresh):
     """The index ignores external versions, so the last change to arrive wins."""
 
     def is_newer(self, i: Index, m: Change) -> bool:
         return True
 
 
-@mutant(of=SearchRefresh, breaks="up_to_date", steps=6)
-class ForgetsTheDeletion(SearchRefresh):
+@mutant(of=SearchRefresh, breaks="converges", steps=6)
+class EarlyTombstoneRemoval(SearchRefresh):
     """The tombstone is removed too early, and a late change resurrects the document permanently."""
 
     def is_settled(self) -> bool:
         return True
 
 
-@mutant(of=SearchRefresh, breaks="finds_own_change", steps=3)
-class DoesNotWaitForTheRefresh(SearchRefresh):
+@mutant(of=SearchRefresh, breaks="read_your_writes", steps=3)
+class AcksBeforeRefresh(SearchRefresh):
     """Success is reported before the refresh, so the user's next search misses the change."""
 
-    def can_be_found(self, version: int) -> bool:
+    def is_searchable(self, version: int) -> bool:
         return self.index.version == version

@@ -77,7 +77,7 @@ class ServiceRegistry(Model):
         self.heard.remove(choose(self.heard))
 
     @action(fair=False)
-    def lose_touch(self) -> None:
+    def miss_all(self) -> None:
         """Miss all heartbeats, because the registry is partitioned."""
         require(self.heard)
         self.heard = set()
@@ -86,23 +86,23 @@ class ServiceRegistry(Model):
     def evict(self) -> None:
         """Remove the instances without a recent heartbeat."""
         silent = {i for i in self.listed if i not in self.heard}
-        require(silent and self.hears_enough(len(self.heard), len(self.listed)))
+        require(silent and self.may_evict(len(self.heard), len(self.listed)))
         self.listed -= silent
 
-    def hears_enough(self, heard: int, listed: int) -> bool:
+    def may_evict(self, heard: int, listed: int) -> bool:
         """Return whether enough heartbeats arrive to allow evictions."""
         return 2 * heard >= listed
 
     # -- instances
 
     @action
-    def beat(self, i: Instance) -> None:
+    def heartbeat(self, i: Instance) -> None:
         """Send a heartbeat, which also registers an evicted instance again."""
-        require(self.may_beat(i))
+        require(self.may_send_heartbeat(i))
         self.listed.add(i)
         self.heard.add(i)
 
-    def may_beat(self, i: Instance) -> bool:
+    def may_send_heartbeat(self, i: Instance) -> bool:
         return i.state == "working"
 
     @action(fair=False)
@@ -125,7 +125,7 @@ class ServiceRegistry(Model):
     # -- clients
 
     @action
-    def ask(self, c: Client) -> None:
+    def refresh_list(self, c: Client) -> None:
         """Refresh the cached list."""
         c.knows = set(self.listed)
 
@@ -150,22 +150,22 @@ class ServiceRegistry(Model):
     # -- what must hold
 
     @always
-    def stops_cost_nothing(self, c: Client) -> bool:
+    def graceful_shutdown(self, c: Client) -> bool:
         """No request is pending at an instance that has shut down."""
         return c.waits_for is None or c.waits_for.state != "stopped"
 
     @always
-    def somebody_is_listed(self) -> bool:
+    def never_empty(self) -> bool:
         return len(self.listed) > 0
 
     @leads_to
-    def mistakes_are_mended(self, i: Instance) -> tuple[bool, bool]:
+    def live_are_relisted(self, i: Instance) -> tuple[bool, bool]:
         """A working instance that was evicted is eventually listed again."""
         works = i.state == "working" and i.up
         return works and i not in self.listed, not works or i in self.listed
 
     @recoverable
-    def dead_are_forgotten(self, i: Instance) -> bool:
+    def dead_can_be_evicted(self, i: Instance) -> bool:
         """A crashed instance can be evicted, unless most listed instances are dead."""
         alive = sum(other.up for other in self.listed)
         return i.up or i not in self.listed or 2 * alive < len(self.listed)
@@ -181,7 +181,7 @@ class ServiceRegistry(Model):
         return c.waits_for is i or i.state != "working" or not (c.up and i.up)
 
     @sometimes
-    def is_mistaken(self, i: Instance) -> bool:
+    def evicts_live_instance(self, i: Instance) -> bool:
         return i.state == "working" and i.up and i not in self.listed
 
     @sometimes
@@ -192,48 +192,48 @@ class ServiceRegistry(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=ServiceRegistry, breaks="somebody_is_listed", steps=2)
-class BelievesTheSilence(ServiceRegistry):
+@mutant(of=ServiceRegistry, breaks="never_empty", steps=2)
+class NoSelfPreservation(ServiceRegistry):
     """No self-preservation: a partitioned registry evicts all instances."""
 
-    def hears_enough(self, heard: int, listed: int) -> bool:
+    def may_evict(self, heard: int, listed: int) -> bool:
         return True
 
 
-@mutant(of=ServiceRegistry, breaks="dead_are_forgotten", steps=2)
-class IsMadeForMany(ServiceRegistry):
+@mutant(of=ServiceRegistry, breaks="dead_can_be_evicted", steps=2)
+class ThresholdTooHigh(ServiceRegistry):
     """Eureka's threshold of 85 % with only three instances: a dead one is never evicted."""
 
-    def hears_enough(self, heard: int, listed: int) -> bool:
+    def may_evict(self, heard: int, listed: int) -> bool:
         return heard >= 0.85 * listed
 
 
-@mutant(of=ServiceRegistry, breaks="mistakes_are_mended", steps=5, params={"crashes": 0})
+@mutant(of=ServiceRegistry, breaks="live_are_relisted", steps=5, params={"crashes": 0})
 class RegistersOnce(ServiceRegistry):
     """An instance registers only at start-up, so its heartbeats are ignored after an eviction."""
 
-    def may_beat(self, i: Instance) -> bool:
-        return super().may_beat(i) and i in self.listed
+    def may_send_heartbeat(self, i: Instance) -> bool:
+        return super().may_send_heartbeat(i) and i in self.listed
 
 
-@mutant(of=ServiceRegistry, breaks="stops_cost_nothing", steps=6)
-class BeatsUntilTheEnd(ServiceRegistry):
+@mutant(of=ServiceRegistry, breaks="graceful_shutdown", steps=6)
+class HeartbeatsWhileDraining(ServiceRegistry):
     """A draining instance still sends heartbeats, and so is listed again when it stops."""
 
-    def may_beat(self, i: Instance) -> bool:
+    def may_send_heartbeat(self, i: Instance) -> bool:
         return i.state != "stopped"
 
 
-@mutant(of=ServiceRegistry, breaks="stops_cost_nothing", steps=3)
-class StopsAtOnce(ServiceRegistry):
+@mutant(of=ServiceRegistry, breaks="graceful_shutdown", steps=3)
+class StopsWhileCached(ServiceRegistry):
     """An instance stops right after deregistering, while clients still have it cached."""
 
     def may_stop(self, i: Instance) -> bool:
         return all(c.waits_for is not i for c in self.all(Client))
 
 
-@mutant(of=ServiceRegistry, breaks="stops_cost_nothing", steps=4)
-class DropsItsLastRequest(ServiceRegistry):
+@mutant(of=ServiceRegistry, breaks="graceful_shutdown", steps=4)
+class StopsWithPendingRequest(ServiceRegistry):
     """An instance waits for the clients' caches to expire, but not for its pending requests."""
 
     def may_stop(self, i: Instance) -> bool:

@@ -89,19 +89,19 @@ class TransactionalOutbox(Model):
     def publish(self, s: Service, order: Order) -> None:
         require(order in s.outbox and order not in s.published)
         s.published.add(order)
-        self.announce(s, order)
+        self.send_event(s, order)
 
     @action
     def mark(self, s: Service, order: Order) -> None:
         require(order in s.published)
         s.published.remove(order)
-        self.take_out(s, order)
+        self.remove_from_outbox(s, order)
 
-    def announce(self, s: Service, order: Order) -> None:
+    def send_event(self, s: Service, order: Order) -> None:
         for consumer in self.all(Consumer):
             s.send(consumer, Placed(order=order))
 
-    def take_out(self, s: Service, order: Order) -> None:
+    def remove_from_outbox(self, s: Service, order: Order) -> None:
         s.outbox.discard(order)
 
     # -- consumers
@@ -123,7 +123,7 @@ class TransactionalOutbox(Model):
         return not c.shipped[order] or order in s.orders
 
     @always
-    def nothing_twice(self, c: Consumer, order: Order) -> bool:
+    def no_duplicates(self, c: Consumer, order: Order) -> bool:
         return c.shipped[order] <= 1
 
     @ends
@@ -163,9 +163,9 @@ class PublishesThenWrites(TransactionalOutbox):
     def place(self, s: Service, order: Order) -> None:
         require(order not in s.orders and order not in s.published)
         s.published.add(order)
-        self.announce(s, order)
+        self.send_event(s, order)
 
-    def take_out(self, s: Service, order: Order) -> None:
+    def remove_from_outbox(self, s: Service, order: Order) -> None:
         s.orders.add(order)
 
 
@@ -173,15 +173,15 @@ class PublishesThenWrites(TransactionalOutbox):
 class MarksThenPublishes(TransactionalOutbox):
     """The relay removes an event from the outbox before it publishes it."""
 
-    def announce(self, s: Service, order: Order) -> None:
-        super().take_out(s, order)
+    def send_event(self, s: Service, order: Order) -> None:
+        super().remove_from_outbox(s, order)
 
-    def take_out(self, s: Service, order: Order) -> None:
-        super().announce(s, order)
+    def remove_from_outbox(self, s: Service, order: Order) -> None:
+        super().send_event(s, order)
 
 
-@mutant(of=TransactionalOutbox, breaks="nothing_twice", steps=4)
-class ActsOnEveryMessage(TransactionalOutbox):
+@mutant(of=TransactionalOutbox, breaks="no_duplicates", steps=4)
+class NoDeduplication(TransactionalOutbox):
     """A consumer does not deduplicate."""
 
     def is_new(self, c: Consumer, order: Order) -> bool:
@@ -194,8 +194,8 @@ class ForgetfulConsumer(Consumer):
     seen: set[Order] = volatile(set())
 
 
-@mutant(of=TransactionalOutbox, breaks="nothing_twice", steps=5)
-class ForgetsWhatItSaw(TransactionalOutbox):
+@mutant(of=TransactionalOutbox, breaks="no_duplicates", steps=5)
+class VolatileDeduplication(TransactionalOutbox):
     """A consumer keeps the processed events in memory, and ships again after a crash."""
 
     consumer = ForgetfulConsumer

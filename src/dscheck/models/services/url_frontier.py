@@ -55,11 +55,11 @@ class UrlFrontier(Model):
         self.frontier[Page(1)] = "waiting"
 
     @action
-    def borrow(self, f: Fetcher, page: Page) -> None:
-        require(f.page is None and self.frontier[page] == "waiting" and self.is_free(page))
+    def lease(self, f: Fetcher, page: Page) -> None:
+        require(f.page is None and self.frontier[page] == "waiting" and self.site_is_idle(page))
         f.page, self.frontier[page] = page, "borrowed"
 
-    def is_free(self, page: Page) -> bool:
+    def site_is_idle(self, page: Page) -> bool:
         """Return whether no page of the same site is leased."""
         return all(
             state != "borrowed"
@@ -82,7 +82,7 @@ class UrlFrontier(Model):
         return True
 
     @action
-    def take_back(self, page: Page) -> None:
+    def requeue(self, page: Page) -> None:
         """Requeue the page of a crashed fetcher."""
         require(self.frontier[page] == "borrowed" and self.is_abandoned(page))
         self.frontier[page] = "waiting"
@@ -106,7 +106,7 @@ class UrlFrontier(Model):
         return before(lambda: self.frontier[page]) != "stored" or self.frontier[page] == "stored"
 
     @sometimes
-    def two_fetch(self, a: Fetcher, b: Fetcher) -> bool:
+    def fetches_in_parallel(self, a: Fetcher, b: Fetcher) -> bool:
         return a is not b and a.page is not None and b.page is not None
 
 
@@ -114,14 +114,14 @@ class UrlFrontier(Model):
 
 
 @mutant(of=UrlFrontier, breaks="nothing_lost", steps=2)
-class TakesPagesOut(UrlFrontier):
+class NoRequeue(UrlFrontier):
     """A page is removed when it is handed out, so a crash of its fetcher loses it."""
 
-    take_back = None  # type: ignore[assignment]
+    requeue = None  # type: ignore[assignment]
 
 
 @mutant(of=UrlFrontier, breaks="nothing_lost", steps=2)
-class TrustsABloomFilter(UrlFrontier):
+class BloomFilterFalsePositive(UrlFrontier):
     """A Bloom filter tracks the seen links, and a false positive is never fetched."""
 
     def is_new(self, link: Page) -> bool:
@@ -129,7 +129,7 @@ class TrustsABloomFilter(UrlFrontier):
 
 
 @mutant(of=UrlFrontier, breaks="polite", steps=3)
-class TakesSlowForDead(UrlFrontier):
+class RequeuesWhileFetching(UrlFrontier):
     """The page of a slow fetcher is handed out again, and both fetch it."""
 
     def is_abandoned(self, page: Page) -> bool:
@@ -137,8 +137,8 @@ class TakesSlowForDead(UrlFrontier):
 
 
 @mutant(of=UrlFrontier, breaks="polite", steps=4)
-class LooksAtPagesOnly(UrlFrontier):
+class NoPerSiteLimit(UrlFrontier):
     """Fetchers exclude each other per page, but not per site."""
 
-    def is_free(self, page: Page) -> bool:
+    def site_is_idle(self, page: Page) -> bool:
         return True

@@ -81,7 +81,7 @@ class WriteThrough(Model):
         return version > self.cached
 
     @action
-    def run_out(self) -> None:
+    def expire_entry(self) -> None:
         """Expire the entry."""
         require(self.cached)
         self.cached = 0
@@ -94,11 +94,11 @@ class WriteThrough(Model):
         return self.cached <= self.database or any(c.version == self.cached for c in self.all(Client))
 
     @every_step
-    def never_goes_back(self) -> bool:
+    def monotonic_versions(self) -> bool:
         return not self.cached or self.cached >= before(lambda: self.cached)
 
     @eventually_always
-    def up_to_date(self) -> bool:
+    def converges(self) -> bool:
         return self.cached in (0, self.database)
 
     @every_step
@@ -113,7 +113,7 @@ class WriteThrough(Model):
         return not is_left_stale() or has_crashed or before(lambda: not self.cached or is_left_stale())
 
     @sometimes
-    def finds_the_last_write(self) -> bool:
+    def caches_the_last_write(self) -> bool:
         return self.cached == self.writes + 1
 
     @sometimes
@@ -138,16 +138,16 @@ class WritesTheCacheFirst(WriteThrough):
         self.database, c.version = c.version, 0
 
 
-@mutant(of=WriteThrough, breaks="never_goes_back", steps=4)
-class TakesWhateverComes(WriteThrough):
+@mutant(of=WriteThrough, breaks="monotonic_versions", steps=4)
+class NoVersionCheck(WriteThrough):
     """The cache ignores versions, so the slower of two clients leaves the older value."""
 
     def is_newer(self, version: int) -> bool:
         return True
 
 
-@mutant(of=WriteThrough, breaks="up_to_date", steps=2)
-class KeepsItForEver(WriteThrough):
+@mutant(of=WriteThrough, breaks="converges", steps=2)
+class NoExpiry(WriteThrough):
     """Entries have no TTL: after a crash, the stale value is served until the next write."""
 
-    run_out = None  # type: ignore[assignment]
+    expire_entry = None  # type: ignore[assignment]

@@ -155,7 +155,7 @@ class StaysWhite(Ewd998):
 
 
 @mutant(of=Ewd998, breaks="announces_only_termination", steps=11)
-class CountsNothing(Ewd998):
+class IgnoresMessageCount(Ewd998):
     """The initiator ignores the sum, and so the payloads that are still in flight."""
 
     def is_conclusive(self, p: Process) -> bool:

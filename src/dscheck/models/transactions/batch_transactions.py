@@ -66,7 +66,7 @@ class BatchTransactions(Model):
         return not i.is_done
 
     @action
-    def hear(self, r: Request) -> None:
+    def receive_response(self, r: Request) -> None:
         """Receive the response."""
         require(r.state == "sent" and not r.left)
         r.state = "answered"
@@ -78,7 +78,7 @@ class BatchTransactions(Model):
         return i not in r.refused
 
     @action(fair=False)
-    def hear_nothing(self, r: Request) -> None:
+    def time_out(self, r: Request) -> None:
         """Time out."""
         require(r.state == "sent" and sum(other.state == "given up" for other in r.peers) < self.timeouts)
         r.state = "given up"
@@ -87,18 +87,18 @@ class BatchTransactions(Model):
 
     @action
     def apply(self, r: Request, i: Item) -> None:
-        for item in self.take_out(r, i):
-            if not self.is_known(item):
+        for item in self.pop_items(r, i):
+            if not self.is_duplicate(item):
                 item.applied += 1
 
-    def take_out(self, r: Request, i: Item) -> set[Item]:
+    def pop_items(self, r: Request, i: Item) -> set[Item]:
         """Remove and return an item, or with `--whole` all items, of the request."""
         require(i in r.left)
         items = set(r.left) if self.whole else {i}
         r.left -= items
         return items
 
-    def is_known(self, i: Item) -> bool:
+    def is_duplicate(self, i: Item) -> bool:
         """Deduplicate: the server stores the idempotency keys of applied items."""
         return i.applied > 0
 
@@ -106,7 +106,7 @@ class BatchTransactions(Model):
     def refuse(self, r: Request, i: Item) -> None:
         require(self.refusals_left > 0)
         self.refusals_left -= 1
-        r.refused |= self.take_out(r, i)
+        r.refused |= self.pop_items(r, i)
 
     # -- properties
 
@@ -115,12 +115,12 @@ class BatchTransactions(Model):
         return i.applied <= 1
 
     @always
-    def told_the_truth(self, i: Item) -> bool:
+    def acknowledged_is_applied(self, i: Item) -> bool:
         """An item that the client considers done was applied."""
         return not i.is_done or i.applied > 0
 
     @eventually
-    def is_known_to_be_done(self, i: Item) -> bool:
+    def eventually_acknowledged(self, i: Item) -> bool:
         return i.is_done
 
     @sometimes
@@ -143,23 +143,23 @@ class BatchTransactions(Model):
 
 
 @mutant(of=BatchTransactions, breaks="applied_once", steps=5)
-class HasNoIds(BatchTransactions):
+class NoIdempotencyKey(BatchTransactions):
     """There is no stable idempotency key, so a retry after a timeout applies items again."""
 
-    def is_known(self, i: Item) -> bool:
+    def is_duplicate(self, i: Item) -> bool:
         return False
 
 
 @mutant(of=BatchTransactions, breaks="applied_once", steps=6, params={"timeouts": 0})
-class SendsTheBatchAgain(HasNoIds):
+class ResendsWholeBatch(NoIdempotencyKey):
     """One item was refused, and the client resends the whole batch without idempotency keys."""
 
     def must_send(self, i: Item) -> bool:
         return True
 
 
-@mutant(of=BatchTransactions, breaks="told_the_truth", steps=4)
-class LooksAtTheStatusOnly(BatchTransactions):
+@mutant(of=BatchTransactions, breaks="acknowledged_is_applied", steps=4)
+class IgnoresPartialFailure(BatchTransactions):
     """The client checks only the response's status, and misses the refused items."""
 
     def has_succeeded(self, r: Request, i: Item) -> bool:

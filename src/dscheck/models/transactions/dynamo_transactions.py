@@ -123,20 +123,20 @@ class DynamoTransactions(Model):
     # -- properties
 
     @always
-    def written_together(self, a: Item, b: Item) -> bool:
+    def atomic_writes(self, a: Item, b: Item) -> bool:
         return a.pending is not None or b.pending is not None or a.written is b.written
 
     @always
-    def read_together(self, r: Reader, a: Item, b: Item) -> bool:
+    def atomic_reads(self, r: Reader, a: Item, b: Item) -> bool:
         return len(r.read_again) < self.items or r.saw[a] is r.saw[b]
 
     @always
-    def nothing_comes_back(self, i: Item) -> bool:
+    def no_resurrection(self, i: Item) -> bool:
         """An overwritten value never returns."""
         return i.written not in i.replaced
 
     @recoverable
-    def is_free(self, i: Item) -> bool:
+    def can_be_released(self, i: Item) -> bool:
         return i.pending is None
 
     @sometimes
@@ -161,8 +161,8 @@ class DynamoTransactions(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=DynamoTransactions, breaks="nothing_comes_back", steps=8, params={"items": 1, "readers": 0})
-class IgnoresTimes(DynamoTransactions):
+@mutant(of=DynamoTransactions, breaks="no_resurrection", steps=8, params={"items": 1, "readers": 0})
+class NoTimestampCheck(DynamoTransactions):
     """There is no timestamp check, so a slow coordinator applies a finished transaction again."""
 
     in_timestamp_order = None  # type: ignore[assignment]
@@ -171,8 +171,8 @@ class IgnoresTimes(DynamoTransactions):
         return True
 
 
-@mutant(of=DynamoTransactions, breaks="written_together", steps=6)
-class DecidesAgain(DynamoTransactions):
+@mutant(of=DynamoTransactions, breaks="atomic_writes", steps=6)
+class RecoveryIgnoresLedger(DynamoTransactions):
     """A recovery coordinator ignores the ledger, and cancels a committed transaction."""
 
     ledger_is_final = None  # type: ignore[assignment]
@@ -181,15 +181,15 @@ class DecidesAgain(DynamoTransactions):
         t.ledger = "cancelled"
 
 
-@mutant(of=DynamoTransactions, breaks="is_free", steps=2)
-class WaitsForItsTurn(DynamoTransactions):
+@mutant(of=DynamoTransactions, breaks="can_be_released", steps=2)
+class BlocksOnConflict(DynamoTransactions):
     """A prepared item blocks other transactions instead of rejecting them, so two can deadlock."""
 
     cancel = None  # type: ignore[assignment]
 
 
-@mutant(of=DynamoTransactions, breaks="read_together", steps=6)
-class ReadsOnce(DynamoTransactions):
+@mutant(of=DynamoTransactions, breaks="atomic_reads", steps=6)
+class SinglePhaseRead(DynamoTransactions):
     """There is no second phase: a reader sees one item before a transaction, and another after it."""
 
     def read(self, r: Reader, i: Item) -> None:
@@ -197,8 +197,8 @@ class ReadsOnce(DynamoTransactions):
         r.read_again.add(i)
 
 
-@mutant(of=DynamoTransactions, breaks="read_together", steps=8)
-class ComparesOnly(DynamoTransactions):
+@mutant(of=DynamoTransactions, breaks="atomic_reads", steps=8)
+class ReadIgnoresPending(DynamoTransactions):
     """The second phase ignores pending transactions, and only checks for changes."""
 
     def is_settled(self, i: Item) -> bool:

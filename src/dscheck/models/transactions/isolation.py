@@ -77,17 +77,17 @@ class Isolation(Model):
     @action
     def read(self, t: Transaction, row: Row) -> None:
         """Look up a row that the transaction has not written itself."""
-        self.go_on(t, row)
+        self.start_operation(t, row)
         t.saw[row].add(self.newest(row, lambda writer: self.is_visible(t, writer)))
 
     @action
     def write(self, t: Transaction, row: Row) -> None:
         """Update or insert a row."""
-        self.go_on(t, row)
+        self.start_operation(t, row)
         require(self.is_unlocked(row))
         self.versions[row].append(t)
 
-    def go_on(self, t: Transaction, row: Row) -> None:
+    def start_operation(self, t: Transaction, row: Row) -> None:
         require(t.state == "active" and t.operations < self.operations and t not in self.versions[row])
         if t.operations == 0 and self.level in ("snapshot-isolation", "serializable"):
             t.snapshot = {other for other in t.peers if other.state == "committed"}
@@ -161,24 +161,24 @@ class Isolation(Model):
     @always
     def no_read_skew(self, t: Transaction, u: Transaction, a: Row, b: Row) -> bool:
         """No transaction sees one write of another and misses a second (A5A, G-single)."""
-        return a == b or not (self.missed(t, u, a) and u in t.saw[b])
+        return a == b or not (self.has_anti_dependency(t, u, a) and u in t.saw[b])
 
     @always
     def no_lost_update(self, t: Transaction, u: Transaction, row: Row) -> bool:
         """A read-modify-write overwrites only the version that it read (P4)."""
-        return not (self.missed(t, u, row) and self.is_before(u, t, row))
+        return not (self.has_anti_dependency(t, u, row) and self.is_before(u, t, row))
 
     @always
     def no_write_skew(self, t: Transaction, u: Transaction, a: Row, b: Row) -> bool:
         """No two transactions each overwrite what the other has read (A5B, G2-item)."""
-        return a == b or not (self.missed(t, u, a) and self.missed(u, t, b))
+        return a == b or not (self.has_anti_dependency(t, u, a) and self.has_anti_dependency(u, t, b))
 
     @always
     def no_read_only_anomaly(self, r: Transaction, t: Transaction, u: Transaction, a: Row, b: Row) -> bool:
         """If t missed u's write, no reader sees u and misses t (Fekete, O'Neil and O'Neil, 2004)."""
-        return not (self.missed(t, u, b) and u in r.saw[b] and self.missed(r, t, a))
+        return not (self.has_anti_dependency(t, u, b) and u in r.saw[b] and self.has_anti_dependency(r, t, a))
 
-    def missed(self, t: Transaction, u: Transaction, row: Row) -> bool:
+    def has_anti_dependency(self, t: Transaction, u: Transaction, row: Row) -> bool:
         """Return whether both committed, and t read a version older than u's: an item anti-dependency."""
         if t is u or not t.state == u.state == "committed" or self.was_missing(t, row):
             return False
@@ -225,7 +225,7 @@ class Isolation(Model):
 
 
 @mutant(of=Isolation, breaks="no_dirty_write", steps=2)
-class LocksNoRows(Isolation):
+class DirtyWrite(Isolation):
     """Dirty write: there are no write locks, so two transactions interleave. No level permits that."""
 
     def is_unlocked(self, row: Row) -> bool:
@@ -233,14 +233,14 @@ class LocksNoRows(Isolation):
 
 
 @mutant(of=Isolation, breaks="no_dirty_read", steps=3)
-class ReadsWithoutLocks(Isolation):
+class DirtyRead(Isolation):
     """Dirty read: a report with NOLOCK counts a write that may be rolled back."""
 
     level: str = param("read-uncommitted", LEVEL)
 
 
 @mutant(of=Isolation, breaks="no_non_repeatable_read", steps=5)
-class ReadsTwice(Isolation):
+class NonRepeatableRead(Isolation):
     """Non-repeatable read: at read committed, the price on the bill differs from the one shown."""
 
     level: str = param("read-committed", LEVEL)
@@ -252,7 +252,7 @@ class ReadsTwice(Isolation):
 
 
 @mutant(of=Isolation, breaks="no_read_skew", steps=6)
-class AddsUpWhatMoves(ReadsTwice):
+class ReadSkew(NonRepeatableRead):
     """Read skew: a report reads each account once, while a transfer moves money between them."""
 
     def read(self, t: Transaction, row: Row) -> None:
@@ -261,7 +261,7 @@ class AddsUpWhatMoves(ReadsTwice):
 
 
 @mutant(of=Isolation, breaks="no_lost_update", steps=6)
-class AddsOne(Isolation):
+class LostUpdate(Isolation):
     """Lost update: two transactions read the same number, and each writes it back plus one."""
 
     level: str = param("read-committed", LEVEL)
@@ -276,21 +276,21 @@ class AddsOne(Isolation):
 
 
 @mutant(of=Isolation, breaks="no_phantom", steps=5)
-class LocksWhatItFound(Isolation):
+class Phantom(Isolation):
     """Phantom: a search finds no booking and so locks no row; the same search then finds one."""
 
     level: str = param("repeatable-read", LEVEL)
 
 
 @mutant(of=Isolation, breaks="no_write_skew", steps=6)
-class CallsItSerializable(Isolation):
+class WriteSkew(Isolation):
     """Write skew: under snapshot isolation, two doctors each see the other on call, and both leave."""
 
     level: str = param("snapshot-isolation", LEVEL)
 
 
 @mutant(of=Isolation, breaks="no_read_only_anomaly", steps=8, params={"transactions": 3, "inserts": 0})
-class TrustsWhoOnlyReads(Isolation):
+class ReadOnlyAnomaly(Isolation):
     """Read-only anomaly: under snapshot isolation, a read-only transaction sees no serial order."""
 
     level: str = param("snapshot-isolation", LEVEL)

@@ -36,7 +36,7 @@ class Seen(NamedTuple):
     version: int
 
 
-KEEPS = "concurrency control: version, value or lock"
+STRATEGY_HELP = "concurrency control: version, value or lock"
 
 
 class Client(Node):
@@ -57,7 +57,7 @@ class LostUpdate(Model):
         Count({"strategy": "lock", "clients": 3}, 81, 108),
         Count({"clients": 3}, 485, 1_140),
     )
-    strategy: str = param("version", KEEPS)
+    strategy: str = param("version", STRATEGY_HELP)
     clients: int = param(2, "clients", least=1)
     updates: int = param(2, "increments of each client", least=1)
     crashes: int = budget("crash", 0)
@@ -92,7 +92,7 @@ class LostUpdate(Model):
             self.value, self.version = seen.value + 1, self.version + 1
             c.seen = self.holder = None
         else:
-            self.begin_again(c)
+            self.retry(c)
 
     def seen_by(self, c: Client) -> Seen:
         """Return a client's read; the step is disabled if there is none."""
@@ -109,7 +109,7 @@ class LostUpdate(Model):
                 return seen.value == self.value  # ABA is harmless here
         return True
 
-    def begin_again(self, c: Client) -> None:
+    def retry(self, c: Client) -> None:
         c.seen = None
 
     # -- properties
@@ -121,21 +121,21 @@ class LostUpdate(Model):
     # -- lemmas for `dscheck prove`
 
     @lemma
-    def reads_to_count(self, c: Client) -> bool:
+    def reader_has_increment_left(self, c: Client) -> bool:
         """A client reads only if it has an increment left, which bounds the counter."""
         return c.seen is None or c.counted < self.updates
 
     @lemma
-    def versions_count_as_well(self) -> bool:
+    def version_equals_value(self) -> bool:
         """An equal version means an equal value."""
         return self.version == self.value
 
     @lemma
-    def saw_both_at_once(self, c: Client) -> bool:
+    def read_is_consistent(self, c: Client) -> bool:
         return c.seen is None or c.seen.version == c.seen.value
 
     @lemma
-    def lock_keeps_the_value(self, c: Client) -> bool:
+    def locked_read_is_current(self, c: Client) -> bool:
         """With locking, a client that has read holds the lock, and its value is current."""
         waits = self.strategy == "lock" and c.seen is not None
         return not waits or (self.holder is c and c.seen is not None and c.seen.value == self.value)
@@ -154,7 +154,7 @@ class LostUpdate(Model):
 
 
 @mutant(of=LostUpdate, breaks="no_lost_update", steps=4)
-class TakesEveryWrite(LostUpdate):
+class NoValidation(LostUpdate):
     """The store accepts every write without validation."""
 
     def admits(self, seen: Seen) -> bool:
@@ -162,10 +162,10 @@ class TakesEveryWrite(LostUpdate):
 
 
 @mutant(of=LostUpdate, breaks="no_lost_update", steps=5)
-class RepeatsTheWrite(LostUpdate):
+class RetriesWithStaleValue(LostUpdate):
     """After a conflict, a client refreshes the version but not the value."""
 
-    def begin_again(self, c: Client) -> None:
+    def retry(self, c: Client) -> None:
         c.seen = Seen(self.seen_by(c).value, self.version)
 
 
@@ -181,7 +181,7 @@ class ChecksThenWrites(LostUpdate):
         if super().admits(self.seen_by(c)):
             self.checked.add(c)
         else:
-            self.begin_again(c)
+            self.retry(c)
 
     def admits(self, seen: Seen) -> bool:
         return True
@@ -193,10 +193,10 @@ class ChecksThenWrites(LostUpdate):
 
 
 @mutant(of=LostUpdate, breaks="no_lost_update", steps=4)
-class UnlocksInBetween(LostUpdate):
+class UnlocksBeforeWrite(LostUpdate):
     """A client releases the lock between its read and its write."""
 
-    strategy: str = param("lock", KEEPS)
+    strategy: str = param("lock", STRATEGY_HELP)
 
     def lock(self, c: Client) -> None:
         require(self.holder is None)

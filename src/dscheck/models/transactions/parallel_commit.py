@@ -94,7 +94,7 @@ class ParallelCommit(Model):
         return self.record in ("none", "staging")
 
     @action(fair=False)
-    def tell(self, c: Coordinator) -> None:
+    def acknowledge(self, c: Coordinator) -> None:
         """Acknowledge the implicit commit: the record is staged, and all intents are written."""
         require(not self.told and self.staged == c.attempt)
         require(all(k.written == c.attempt for k in self.all(Key)))
@@ -107,7 +107,7 @@ class ParallelCommit(Model):
         self.record = "committed"
 
     @action(fair=False)
-    def begin_anew(self, c: Coordinator) -> None:
+    def retry(self, c: Coordinator) -> None:
         """Retry at a later timestamp."""
         require(c.attempt < self.attempts and self.has_failed(c))
         c.attempt += 1
@@ -119,7 +119,7 @@ class ParallelCommit(Model):
     # -- transaction status recovery, after the coordinator's heartbeat has expired
 
     @action
-    def look_up(self, f: Finder, k: Key) -> None:
+    def push_txn(self, f: Finder, k: Key) -> None:
         """PushTxn: read the record, and abort the transaction if it has not staged."""
         require(k.written > 0 and f.attempt == 0)
         if self.record == "none":
@@ -128,33 +128,33 @@ class ParallelCommit(Model):
             f.attempt = self.staged
 
     @action
-    def look_for(self, f: Finder, k: Key) -> None:
+    def query_intent(self, f: Finder, k: Key) -> None:
         """QueryIntent: find an intent, or prevent it."""
         require(f.attempt > 0 and k not in f.found and not f.misses_one)
         if k.written == f.attempt:
             f.found.add(k)
         else:
             f.misses_one = True
-            self.bar(k, f.attempt)
+            self.prevent_write(k, f.attempt)
 
-    def bar(self, k: Key, attempt: int) -> None:
+    def prevent_write(self, k: Key, attempt: int) -> None:
         k.barred = max(k.barred, attempt)
 
     @action
-    def settle(self, f: Finder) -> None:
+    def recover_txn(self, f: Finder) -> None:
         """RecoverTxn: finalize the record, if it is still staging in the same attempt."""
         require(f.misses_one or len(f.found) == self.keys)
-        if self.record == "staging" and self.is_same(f):
+        if self.record == "staging" and self.is_same_attempt(f):
             self.record = "aborted" if f.misses_one else "committed"
         f.attempt, f.misses_one, f.found = 0, False, set()
 
-    def is_same(self, f: Finder) -> bool:
+    def is_same_attempt(self, f: Finder) -> bool:
         return self.staged == f.attempt
 
     # -- properties
 
     @always
-    def told_the_truth(self) -> bool:
+    def acknowledged_never_aborts(self) -> bool:
         """An acknowledged transaction is never aborted."""
         return not self.told or self.record != "aborted"
 
@@ -164,18 +164,18 @@ class ParallelCommit(Model):
         return self.record != "committed" or k.written == self.staged
 
     @every_step
-    def decided_for_ever(self) -> bool:
+    def outcome_is_final(self) -> bool:
         """A committed or aborted record never changes."""
         old = before(lambda: self.record)
         return old in ("none", "staging", self.record)
 
     @leads_to
-    def nobody_waits(self, k: Key) -> tuple[bool, bool]:
+    def non_blocking(self, k: Key) -> tuple[bool, bool]:
         """The status of an intent is eventually decided, even if the coordinator has crashed."""
         return k.written > 0, self.record in ("committed", "aborted")
 
     @sometimes
-    def is_finished_by_another(self) -> bool:
+    def recovery_commits(self) -> bool:
         return self.record == "committed" and not self.told
 
     @sometimes
@@ -188,7 +188,7 @@ class ParallelCommit(Model):
 
 
 @mutant(of=ParallelCommit, breaks="complete", steps=1)
-class CommitsAtOnce(ParallelCommit):
+class SkipsStaging(ParallelCommit):
     """The record is COMMITTED instead of STAGING while writes are in flight, and one may fail."""
 
     def stage(self, c: Coordinator) -> None:
@@ -196,33 +196,33 @@ class CommitsAtOnce(ParallelCommit):
         self.record = "committed"
 
 
-@mutant(of=ParallelCommit, breaks="told_the_truth", steps=5)
-class AbortsWhatIsStaging(ParallelCommit):
+@mutant(of=ParallelCommit, breaks="acknowledged_never_aborts", steps=5)
+class AbortsStagingRecord(ParallelCommit):
     """A STAGING record is aborted without status recovery, although it may be implicitly committed."""
 
-    def look_up(self, f: Finder, k: Key) -> None:
+    def push_txn(self, f: Finder, k: Key) -> None:
         require(k.written > 0 and self.record in ("none", "staging"))
         self.record = "aborted"
 
 
-@mutant(of=ParallelCommit, breaks="told_the_truth", steps=7)
-class LooksAndLeavesNoWord(ParallelCommit):
+@mutant(of=ParallelCommit, breaks="acknowledged_never_aborts", steps=7)
+class NoTimestampCacheUpdate(ParallelCommit):
     """QueryIntent does not raise the timestamp cache, so the missing write can still arrive."""
 
-    def bar(self, k: Key, attempt: int) -> None:
+    def prevent_write(self, k: Key, attempt: int) -> None:
         pass
 
 
-@mutant(of=ParallelCommit, breaks="told_the_truth", steps=10)
+@mutant(of=ParallelCommit, breaks="acknowledged_never_aborts", steps=10)
 class AbortsALaterAttempt(ParallelCommit):
     """Recovery misses an intent of the first attempt, and aborts the second."""
 
-    def is_same(self, f: Finder) -> bool:
+    def is_same_attempt(self, f: Finder) -> bool:
         return True
 
 
 @mutant(of=ParallelCommit, breaks="complete", steps=9)
-class TakesSilenceForRefusal(ParallelCommit):
+class RetriesAmbiguousCommit(ParallelCommit):
     """After an ambiguous result the coordinator retries, although recovery has found all intents.
 
     CockroachDB's issue 103817 is of this kind.
@@ -232,16 +232,16 @@ class TakesSilenceForRefusal(ParallelCommit):
         return not self.told
 
 
-@mutant(of=ParallelCommit, breaks="decided_for_ever", steps=3)
-class WritesItsRecordAnew(ParallelCommit):
+@mutant(of=ParallelCommit, breaks="outcome_is_final", steps=3)
+class RecreatesAbortedRecord(ParallelCommit):
     """A slow coordinator recreates the record of a transaction that others have aborted."""
 
     def may_stage(self) -> bool:
         return True
 
 
-@mutant(of=ParallelCommit, breaks="nobody_waits", steps=3)
-class WaitsForTheCoordinator(ParallelCommit):
+@mutant(of=ParallelCommit, breaks="non_blocking", steps=3)
+class NoStatusRecovery(ParallelCommit):
     """There is no status recovery, so the intents of a crashed coordinator block forever."""
 
-    look_for = None  # type: ignore[assignment]
+    query_intent = None  # type: ignore[assignment]

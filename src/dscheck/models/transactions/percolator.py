@@ -73,7 +73,7 @@ class Percolator(Model):
         self.make(Writer, self.writers, "w")
         self.make(Reader, self.readers, "r")
 
-    def tick(self) -> int:
+    def next_timestamp(self) -> int:
         self.now += 1
         return self.now
 
@@ -82,10 +82,10 @@ class Percolator(Model):
     @action
     def begin(self, w: Writer) -> None:
         require(w.start == 0)
-        w.start = self.tick()
+        w.start = self.next_timestamp()
 
     @action
-    def put_lock(self, w: Writer, row: Row) -> None:
+    def prewrite(self, w: Writer, row: Row) -> None:
         """Prewrite: lock the row, unless it is locked or was written after the start timestamp."""
         require(w.start > 0 and row not in w.locked and (row == PRIMARY or PRIMARY in w.locked))
         require(self.lock[row] is None and self.is_unchanged(w, row))
@@ -96,22 +96,22 @@ class Percolator(Model):
         return all(other.end < w.start for other in self.versions[row])
 
     @action
-    def ask_the_time(self, w: Writer) -> None:
+    def get_commit_timestamp(self, w: Writer) -> None:
         """Get the commit timestamp."""
-        require(w.end == 0 and self.may_end(w))
-        w.end = self.tick()
+        require(w.end == 0 and self.is_prewritten(w))
+        w.end = self.next_timestamp()
 
-    def may_end(self, w: Writer) -> bool:
+    def is_prewritten(self, w: Writer) -> bool:
         return len(w.locked) == self.rows
 
     @action
     def commit(self, w: Writer, row: Row) -> None:
         require(w.end > 0 and len(w.locked) == self.rows and w not in self.versions[row])
         require(row == PRIMARY or w in self.versions[PRIMARY])
-        require(self.still_holds(w, row))
+        require(self.holds_lock(w, row))
         self.write(w, row)
 
-    def still_holds(self, w: Writer, row: Row) -> bool:
+    def holds_lock(self, w: Writer, row: Row) -> bool:
         return self.lock[row] is w
 
     def write(self, w: Writer, row: Row) -> None:
@@ -139,7 +139,7 @@ class Percolator(Model):
     @action
     def start_reading(self, r: Reader) -> None:
         require(r.time == 0)
-        r.time = self.tick()
+        r.time = self.next_timestamp()
 
     @action
     def read(self, r: Reader, row: Row) -> None:
@@ -161,7 +161,7 @@ class Percolator(Model):
         return len(r.saw) <= 1
 
     @always
-    def misses_nothing(self, r: Reader, w: Writer) -> bool:
+    def snapshot_is_complete(self, r: Reader, w: Writer) -> bool:
         """A snapshot contains every transaction with an earlier commit timestamp."""
         is_due = len(r.read) == self.rows and self.is_committed(w) and w.end < r.time
         return not is_due or any(seen is not None and seen.end >= w.end for seen in r.saw)
@@ -173,12 +173,12 @@ class Percolator(Model):
         return not both or a.end < b.start or b.end < a.start
 
     @recoverable
-    def is_open(self, row: Row) -> bool:
+    def can_be_unlocked(self, row: Row) -> bool:
         """No row stays locked forever."""
         return self.lock[row] is None
 
     @sometimes
-    def sees_both(self, r: Reader, w: Writer) -> bool:
+    def reads_a_commit(self, r: Reader, w: Writer) -> bool:
         return w in r.saw and len(r.read) == self.rows
 
 
@@ -194,10 +194,10 @@ class ReadsThroughLocks(Percolator):
 
 
 @mutant(of=Percolator, breaks="all_or_nothing", steps=8)
-class AsksTheTimeTooEarly(Percolator):
+class EarlyCommitTimestamp(Percolator):
     """A writer gets its commit timestamp before all prewrites, so a later reader misses a lock."""
 
-    def may_end(self, w: Writer) -> bool:
+    def is_prewritten(self, w: Writer) -> bool:
         return PRIMARY in w.locked
 
 
@@ -205,25 +205,25 @@ class AsksTheTimeTooEarly(Percolator):
 class CommitsWithoutItsLock(Percolator):
     """A slow client commits although its primary lock was rolled back."""
 
-    def still_holds(self, w: Writer, row: Row) -> bool:
+    def holds_lock(self, w: Writer, row: Row) -> bool:
         return row == PRIMARY or self.lock[row] is w
 
 
-@mutant(of=Percolator, breaks="misses_nothing", steps=6, params={"rows": 1})
-class TrustsOneRow(ReadsThroughLocks):
+@mutant(of=Percolator, breaks="snapshot_is_complete", steps=6, params={"rows": 1})
+class PointReadIgnoresLock(ReadsThroughLocks):
     """A single-row read ignores the lock, which then commits with a timestamp inside the snapshot."""
 
 
 @mutant(of=Percolator, breaks="no_lost_update", steps=11)
-class LooksAtLocksOnly(Percolator):
+class NoWriteConflictCheck(Percolator):
     """Prewrite does not check for write-write conflicts after the start timestamp."""
 
     def is_unchanged(self, w: Writer, row: Row) -> bool:
         return True
 
 
-@mutant(of=Percolator, breaks="is_open", steps=3)
-class LeavesItsLocks(Percolator):
+@mutant(of=Percolator, breaks="can_be_unlocked", steps=3)
+class NoLockResolution(Percolator):
     """There is no lock resolution, so the locks of a crashed client block readers forever."""
 
     clean_up = None  # type: ignore[assignment]

@@ -123,7 +123,7 @@ class SnapshotIsolation(Model):
 
 
 @mutant(of=SnapshotIsolation, breaks="no_lost_update", steps=7)
-class TheLastCommitterWins(SnapshotIsolation):
+class NoWriteConflictCheck(SnapshotIsolation):
     """There is no write-write conflict check."""
 
     def may_commit(self, t: Transaction) -> bool:
@@ -131,7 +131,7 @@ class TheLastCommitterWins(SnapshotIsolation):
 
 
 @mutant(of=SnapshotIsolation, breaks="reads_its_snapshot", steps=5)
-class ReadsWhatIsCommitted(SnapshotIsolation):
+class ReadsLatestCommitted(SnapshotIsolation):
     """A transaction reads the latest committed version instead of its snapshot."""
 
     def visible(self, t: Transaction, k: Key) -> int:
@@ -139,7 +139,7 @@ class ReadsWhatIsCommitted(SnapshotIsolation):
 
 
 @mutant(of=SnapshotIsolation, breaks="no_lost_update", steps=9, params={"transactions": 3})
-class LooksAtOneCommit(SnapshotIsolation):
+class ChecksOnlyLastCommit(SnapshotIsolation):
     """The conflict check looks only at the most recent commit."""
 
     def may_commit(self, t: Transaction) -> bool:
@@ -148,7 +148,7 @@ class LooksAtOneCommit(SnapshotIsolation):
 
 
 @mutant(of=SnapshotIsolation, breaks="serializable", steps=8)
-class PromisesTooMuch(SnapshotIsolation):
+class ClaimsSerializability(SnapshotIsolation):
     """The same database, claimed to be serializable: write skew refutes that."""
 
     @always

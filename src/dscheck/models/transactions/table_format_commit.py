@@ -75,12 +75,12 @@ class TableFormatCommit(Model):
             self.version, self.listed = self.version + 1, j.listed | {j}
             j.state = "committed"
         else:
-            self.begin_again(j)
+            self.retry(j)
 
     def is_current(self, j: Job) -> bool:
         return j.base == self.version
 
-    def begin_again(self, j: Job) -> None:
+    def retry(self, j: Job) -> None:
         j.base = None
 
     @action(fair=False)
@@ -104,12 +104,12 @@ class TableFormatCommit(Model):
         return j.state != "committed" or j in self.listed
 
     @always
-    def nothing_missing(self, file: Job) -> bool:
+    def listed_files_exist(self, file: Job) -> bool:
         """Every listed file exists; otherwise every query of the table fails."""
         return file not in self.listed or file in self.stored
 
     @ends
-    def nothing_left_over(self, file: Job) -> bool:
+    def no_orphan_files(self, file: Job) -> bool:
         return file not in self.stored or file in self.listed
 
     @sometimes
@@ -139,7 +139,7 @@ class TableFormatCommit(Model):
 
 
 @mutant(of=TableFormatCommit, breaks="nothing_lost", steps=6)
-class MovesThePointerBlindly(TableFormatCommit):
+class NoCompareAndSwap(TableFormatCommit):
     """The pointer is overwritten unconditionally, so the last writer wins."""
 
     def is_current(self, j: Job) -> bool:
@@ -147,15 +147,15 @@ class MovesThePointerBlindly(TableFormatCommit):
 
 
 @mutant(of=TableFormatCommit, breaks="nothing_lost", steps=7)
-class RepeatsOnlyTheSwap(TableFormatCommit):
+class RetriesWithStaleSnapshot(TableFormatCommit):
     """After a conflict, a job retries with the new version but its old list of files."""
 
-    def begin_again(self, j: Job) -> None:
+    def retry(self, j: Job) -> None:
         j.base = self.version
 
 
-@mutant(of=TableFormatCommit, breaks="nothing_missing", steps=4)
-class DeletesWhatNobodyLists(TableFormatCommit):
+@mutant(of=TableFormatCommit, breaks="listed_files_exist", steps=4)
+class NoRetentionPeriod(TableFormatCommit):
     """There is no retention period, so the file of a job that is about to commit is deleted."""
 
     def is_old(self, file: Job) -> bool:

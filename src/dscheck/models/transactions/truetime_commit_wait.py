@@ -45,10 +45,10 @@ class TruetimeCommitWait(Model):
 
     def setup(self) -> None:
         for t in self.make(Transaction, self.transactions, "t"):
-            t.ahead = choose(self.errors())
+            t.ahead = choose(self.clock_offsets())
         self.longest = self.transactions * (2 * self.uncertainty + 1)  # enough for all waits in sequence
 
-    def errors(self) -> range:
+    def clock_offsets(self) -> range:
         return range(-self.uncertainty, self.uncertainty + 1)
 
     @action
@@ -73,10 +73,10 @@ class TruetimeCommitWait(Model):
     def commit(self, t: Transaction) -> None:
         """Assign the commit timestamp, once all locks are held."""
         require(t.state == "working")
-        t.state, t.time = "waiting", self.take_time(t)
+        t.state, t.time = "waiting", self.commit_timestamp(t)
         t.before = {other for other in t.peers if other.state == "done"}
 
-    def take_time(self, t: Transaction) -> int:
+    def commit_timestamp(self, t: Transaction) -> int:
         """Apply the start rule."""
         return self.latest(t)
 
@@ -92,12 +92,12 @@ class TruetimeCommitWait(Model):
     # -- properties
 
     @always
-    def in_order(self, t: Transaction, old: Transaction) -> bool:
+    def external_consistency(self, t: Transaction, old: Transaction) -> bool:
         """External consistency: a transaction has a greater timestamp than all that were done before it."""
         return old not in t.before or old.time < t.time
 
     @sometimes
-    def all_end(self) -> bool:
+    def all_done(self) -> bool:
         return all(t.state == "done" for t in self.all(Transaction))
 
     @sometimes
@@ -109,41 +109,41 @@ class TruetimeCommitWait(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=TruetimeCommitWait, breaks="in_order", steps=3)
-class DoesNotWait(TruetimeCommitWait):
+@mutant(of=TruetimeCommitWait, breaks="external_consistency", steps=3)
+class NoCommitWait(TruetimeCommitWait):
     """There is no commit wait, so the client's next transaction may get an earlier timestamp."""
 
     def is_past(self, t: Transaction, time: int) -> bool:
         return True
 
 
-@mutant(of=TruetimeCommitWait, breaks="in_order", steps=5)
-class WaitsByItsOwnClock(TruetimeCommitWait):
+@mutant(of=TruetimeCommitWait, breaks="external_consistency", steps=5)
+class WaitsOnLocalClock(TruetimeCommitWait):
     """Commit wait ends when the local clock passes the timestamp, although that clock may be ahead."""
 
     def is_past(self, t: Transaction, time: int) -> bool:
         return self.clock(t) > time
 
 
-@mutant(of=TruetimeCommitWait, breaks="in_order", steps=5)
-class StopsWaitingAtItsTimestamp(TruetimeCommitWait):
+@mutant(of=TruetimeCommitWait, breaks="external_consistency", steps=5)
+class CommitWaitOffByOne(TruetimeCommitWait):
     """Commit wait ends when `earliest` equals the timestamp, so a later transaction can get the same one."""
 
     def is_past(self, t: Transaction, time: int) -> bool:
         return self.earliest(t) >= time
 
 
-@mutant(of=TruetimeCommitWait, breaks="in_order", steps=5)
-class TakesTheTimeOfItsClock(TruetimeCommitWait):
+@mutant(of=TruetimeCommitWait, breaks="external_consistency", steps=5)
+class TimestampFromLocalClock(TruetimeCommitWait):
     """The timestamp is the local clock's reading, which may be behind that of a finished transaction."""
 
-    def take_time(self, t: Transaction) -> int:
+    def commit_timestamp(self, t: Transaction) -> int:
         return self.clock(t)
 
 
-@mutant(of=TruetimeCommitWait, breaks="in_order", steps=6)
-class AClockIsWorseThanItSays(TruetimeCommitWait):
+@mutant(of=TruetimeCommitWait, breaks="external_consistency", steps=6)
+class ClockErrorExceedsBound(TruetimeCommitWait):
     """A clock's error exceeds the uncertainty that TrueTime reports, and its server is not evicted."""
 
-    def errors(self) -> range:
+    def clock_offsets(self) -> range:
         return range(-self.uncertainty - 1, self.uncertainty + 2)

@@ -115,7 +115,7 @@ class XaRecovery(Model):
         return not (a.branch == "committed" and b.branch == "rolled back")
 
     @eventually
-    def has_no_locks(self, db: Database) -> bool:
+    def releases_locks(self, db: Database) -> bool:
         return db.branch in ("committed", "rolled back")
 
     @sometimes
@@ -136,8 +136,8 @@ class XaRecovery(Model):
 # -- deliberately wrong variants: each must be caught by the property that it names
 
 
-@mutant(of=XaRecovery, breaks="has_no_locks", steps=3)
-class NobodyAsksWhatIsInDoubt(XaRecovery):
+@mutant(of=XaRecovery, breaks="releases_locks", steps=3)
+class NoInDoubtRecovery(XaRecovery):
     """Recovery scans only the log, and never calls xa_recover.
 
     A prepared branch without a log record holds its locks forever.
@@ -149,7 +149,7 @@ class NobodyAsksWhatIsInDoubt(XaRecovery):
 
 
 @mutant(of=XaRecovery, breaks="all_or_nothing", steps=5)
-class SharesItsName(XaRecovery):
+class DuplicateNodeIds(XaRecovery):
     """Two application servers share a node identifier, and one recovers the other's branches.
 
     They are not in its log, so it rolls them back while their transaction is still active.
@@ -162,7 +162,7 @@ class SharesItsName(XaRecovery):
 
 
 @mutant(of=XaRecovery, breaks="all_or_nothing", steps=5)
-class WritesItsLogLater(XaRecovery):
+class CommitsBeforeLogging(XaRecovery):
     """The coordinator sends the commit before it has forced the record to its log."""
 
     def is_committed(self, c: Coordinator) -> bool:
@@ -170,7 +170,7 @@ class WritesItsLogLater(XaRecovery):
 
 
 @mutant(of=XaRecovery, breaks="all_or_nothing", steps=6)
-class ForgetsTooSoon(XaRecovery):
+class EarlyLogTruncation(XaRecovery):
     """The record is deleted after the first database has committed, while another is unreachable."""
 
     def may_forget(self) -> bool:
@@ -178,7 +178,7 @@ class ForgetsTooSoon(XaRecovery):
 
 
 @mutant(of=XaRecovery, breaks="all_or_nothing", steps=6)
-class RollsBackByHand(XaRecovery):
+class HeuristicRollback(XaRecovery):
     """An operator makes a heuristic rollback of an in-doubt branch that blocks others."""
 
     @action(fair=False)
@@ -192,7 +192,7 @@ class CoordinatorInContainer(Coordinator):
 
 
 @mutant(of=XaRecovery, breaks="all_or_nothing", steps=6)
-class LosesItsLog(XaRecovery):
+class VolatileLog(XaRecovery):
     """The coordinator's log is on a container's ephemeral disk."""
 
     coordinator = CoordinatorInContainer

@@ -144,28 +144,28 @@ SCHEDULES: Final = (
         signature=lambda execution: (
             execution.final_rows in ({1: 11, 2: 22}, {1: 12, 2: 21}) and _have_both_committed(execution)
         ),
-        mutant="LocksNoRows",
+        mutant="DirtyWrite",
     ),
     Schedule(
         "G1a",
         "dirty read: a transaction reads a write that is later rolled back",
         ((1, _write(1, 101)), (2, SELECT_ALL), (1, ABORT), (2, SELECT_ALL), (2, COMMIT)),
         signature=lambda execution: 101 in execution.values_read(2, 4),
-        mutant="ReadsWithoutLocks",
+        mutant="DirtyRead",
     ),
     Schedule(
         "G1b",
         "intermediate read: a transaction reads a value that its writer later overwrites",
         ((1, _write(1, 101)), (2, SELECT_ALL), (1, _write(1, 11)), (1, COMMIT), (2, SELECT_ALL), (2, COMMIT)),
         signature=lambda execution: 101 in execution.values_read(2, 5),
-        related_mutant="ReadsWithoutLocks",
+        related_mutant="DirtyRead",
     ),
     Schedule(
         "G1c",
         "circular information flow: two transactions read each other's writes",
         ((1, _write(1, 11)), (2, _write(2, 22)), (1, _read(2)), (2, _read(1)), (1, COMMIT), (2, COMMIT)),
         signature=lambda execution: execution.values_read(3, 4) == [22, 11],
-        related_mutant="ReadsWithoutLocks",
+        related_mutant="DirtyRead",
     ),
     Schedule(
         "OTV",
@@ -184,13 +184,13 @@ SCHEDULES: Final = (
             (3, COMMIT),
         ),
         signature=_has_vanished,
-        related_mutant="ReadsWithoutLocks",
+        related_mutant="DirtyRead",
     ),
     Schedule(
         "P2",
         "non-repeatable read: a transaction reads a row twice and gets different values",
         ((1, _read(1)), (2, _write(1, 11)), (2, COMMIT), (1, _read(1)), (1, COMMIT)),
-        mutant="ReadsTwice",
+        mutant="NonRepeatableRead",
     ),
     Schedule(
         "PMP",
@@ -202,7 +202,7 @@ SCHEDULES: Final = (
             (1, _select_where("value % 3 = 0")),
             (1, COMMIT),
         ),
-        mutant="LocksWhatItFound",
+        mutant="Phantom",
     ),
     Schedule(
         "PMP-w",
@@ -223,13 +223,13 @@ SCHEDULES: Final = (
                 (2, COMMIT),
             )
         ],
-        related_mutant="LocksWhatItFound",
+        related_mutant="Phantom",
     ),
     Schedule(
         "P4",
         "lost update: two transactions read the same value, and both overwrite it",
         ((1, _read(1)), (2, _read(1)), (1, _write(1, 11)), (2, _write(1, 12)), (1, COMMIT), (2, COMMIT)),
-        mutant="AddsOne",
+        mutant="LostUpdate",
     ),
     Schedule(
         "G-single",
@@ -242,7 +242,7 @@ SCHEDULES: Final = (
             (1, _read(2)),
             (1, COMMIT),
         ),
-        mutant="AddsUpWhatMoves",
+        mutant="ReadSkew",
     ),
     Schedule(
         "G-single-p",
@@ -254,7 +254,7 @@ SCHEDULES: Final = (
             (1, _select_where("value % 3 = 0")),
             (1, COMMIT),
         ),
-        related_mutant="AddsUpWhatMoves",
+        related_mutant="ReadSkew",
     ),
     Schedule(
         "G-single-w",
@@ -278,13 +278,13 @@ SCHEDULES: Final = (
                 (1, COMMIT),
             )
         ],
-        related_mutant="AddsUpWhatMoves",
+        related_mutant="ReadSkew",
     ),
     Schedule(
         "G2-item",
         "write skew: two transactions read both rows, and each writes a different one",
         ((1, SELECT_ALL), (2, SELECT_ALL), (1, _write(1, 11)), (2, _write(2, 21)), (1, COMMIT), (2, COMMIT)),
-        mutant="CallsItSerializable",
+        mutant="WriteSkew",
     ),
     Schedule(
         "G2",
@@ -297,7 +297,7 @@ SCHEDULES: Final = (
             (1, COMMIT),
             (2, COMMIT),
         ),
-        related_mutant="CallsItSerializable",
+        related_mutant="WriteSkew",
     ),
     Schedule(
         "G2-2e",
@@ -311,7 +311,7 @@ SCHEDULES: Final = (
             (1, _write(1, 0)),
             (1, COMMIT),
         ),
-        mutant="TrustsWhoOnlyReads",
+        mutant="ReadOnlyAnomaly",
     ),
 )
 
