@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 from contextlib import suppress
 
-from dscheck.common.garbage import collect_garbage_rarely
+from dscheck.common.resources import collect_garbage_rarely
 
 
 def test_the_threshold_is_restored_after_an_interrupt():

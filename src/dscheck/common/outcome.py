@@ -7,6 +7,10 @@ from collections.abc import Iterator
 from html import escape
 from typing import TYPE_CHECKING, Self
 
+from dscheck.common.report.text import render_lines
+from dscheck.common.report.tree import (
+    Report,
+)
 from dscheck.common.text import Line, join_lines
 from dscheck.common.verdict import Verdict
 
@@ -33,8 +37,12 @@ class Outcome(ABC):
         """Return the verdict as one sentence."""
 
     @abstractmethod
+    def report(self) -> Report:
+        """Return the content of the report, for the back ends in `dscheck.common.report`."""
+
     def lines(self) -> Iterator[Line]:
         """Yield the full report for a terminal."""
+        return render_lines(self.report())
 
     @abstractmethod
     def to_html(self) -> str:

@@ -1,16 +1,18 @@
-"""Default limits on memory and threads for a search or a check.
+"""Default limits on memory and threads for a search or a check, and tuning of the garbage collector.
 
 A container's limits count, not the machine's: a process that exceeds its control group's memory is killed.
 """
 
 from __future__ import annotations
 
+import gc
 import os
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import lru_cache
 from pathlib import Path
+from typing import Final
 
 from dscheck._engine import address_space_left, resident_bytes
 
@@ -118,3 +120,20 @@ def _read(file: Path) -> str:
         return file.read_text()
     except OSError:  # no such file on this system, or no permission
         return ""
+
+
+_GC_THRESHOLD: Final = 20_000
+
+
+@contextmanager
+def collect_garbage_rarely() -> Iterator[None]:
+    """Raise the collector's threshold within the block: a search makes many objects, but few cycles."""
+    thresholds = gc.get_threshold()
+    if not 0 < thresholds[0] < _GC_THRESHOLD:  # it is off, or was raised by the user or by another search
+        yield
+        return
+    try:
+        gc.set_threshold(_GC_THRESHOLD, *thresholds[1:])
+        yield
+    finally:
+        gc.set_threshold(*thresholds)

@@ -16,7 +16,7 @@ from dscheck.common.account import Account
 from dscheck.common.formatting import format_duration, plural, shorten
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.junit import render_suite
-from dscheck.common.report.text import VERDICT_ROLES, render_lines
+from dscheck.common.report.text import VERDICT_ROLES
 from dscheck.common.report.tree import (
     Block,
     Check,
@@ -87,9 +87,6 @@ class Validation(Outcome):
     def sentence(self) -> str:
         return self.headline
 
-    def lines(self) -> Iterator[Line]:
-        return render_lines(self._build_report())
-
     def describe_run(self) -> str:
         """Return one line on a result in `runs`, which begins with its name."""
         name = shorten(str(self.run), _MAX_WIDTH)
@@ -123,7 +120,7 @@ class Validation(Outcome):
 
     def to_html(self) -> str:
         """Return a page with the reasons and a sequence diagram of the trace."""
-        return render_trace_page(self._build_report(), self._build_drawn_trace())
+        return render_trace_page(self.report(), self._build_drawn_trace())
 
     def to_junit(self) -> str:
         """Return a JUnit XML report with a test case for each run."""
@@ -131,7 +128,7 @@ class Validation(Outcome):
         fails_only_as_whole = self.verdict is not Verdict.HOLDS and all(self.runs)
         if not self.runs or fails_only_as_whole:
             checks.append(self._build_check())
-        return render_suite(self._build_report(), checks, self.model, self.seconds)
+        return render_suite(self.report(), checks, self.model, self.seconds)
 
     def to_itf(self) -> str | None:
         """Return the trace in the Informal Trace Format; None if there is none."""
@@ -146,7 +143,7 @@ class Validation(Outcome):
         line = self.line if self.logs else None
         return Check(name, problem, self.account.facts(), self.file or "", line or 0)
 
-    def _build_report(self) -> Report:
+    def report(self) -> Report:
         account = Facts(list(self._list_account()))
         evidence = Figure(
             lambda: render_evidence(self._build_drawn_trace(), self.finding), list(self._list_evidence())

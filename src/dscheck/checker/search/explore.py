@@ -33,11 +33,10 @@ from dscheck.checker.search.result import Result
 from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common.cluster import Cluster, connected
-from dscheck.common.garbage import collect_garbage_rarely
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.options import from_arguments
-from dscheck.common.resources import default_workers
+from dscheck.common.resources import collect_garbage_rarely, default_workers
 
 _RESERVED: Final = [
     "depth",

@@ -13,7 +13,6 @@ from dscheck.checker.notation.revisions import find_revision
 from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
-from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import (
     Block,
     Fact,
@@ -23,7 +22,7 @@ from dscheck.common.report.tree import (
     Report,
 )
 from dscheck.common.stored import Format
-from dscheck.common.text import Line, escape_unprintable
+from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -133,9 +132,6 @@ class ModelOutcome(Outcome):
             facts += map(Fact.warning, self.warnings)
         blocks = [Facts(facts), *self._build_details()]
         return Report(self.sentence(), self.verdict, blocks, subtitle=self._format_parameters())
-
-    def lines(self) -> Iterator[Line]:
-        return render_lines(self.report())
 
     def _format_parameters(self) -> str:
         return ", ".join(f"{name} {escape_unprintable(str(value))}" for name, value in self.params.items())

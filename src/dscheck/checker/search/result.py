@@ -610,9 +610,7 @@ def _format_summary(result: Result) -> Iterator[tuple[str, str]]:
 
 def _describe_property(result: Result, checked: CheckedProperty) -> Row:
     """Return a property's row on the page of a search without a violation."""
-    if checked.kind == "counted":
-        status, role = "counted only", "note"
-    elif any(goal.name == checked.name and goal.reached for goal in result.goals):
+    if any(goal.name == checked.name and goal.reached for goal in result.goals):
         status, role = "reached", "good"
     elif checked.name in result.unreached:
         status, role = f"not reached{_format_range(result)}", "warning"

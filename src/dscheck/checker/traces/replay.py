@@ -21,7 +21,6 @@ from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.errors import DscheckError, HiddenState
 from dscheck.common.outcome import Outcome
-from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import (
     Fact,
     Facts,
@@ -30,7 +29,6 @@ from dscheck.common.report.tree import (
     Report,
 )
 from dscheck.common.stored import RESULT, StoredFileError
-from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -106,9 +104,6 @@ class Replay(Outcome):
             fallback=[Preformatted(format_counterexample(self.trace, self.finding))],
         )
         return Report(self.sentence(), self.verdict, [Facts(facts), evidence])
-
-    def lines(self) -> Iterator[Line]:
-        return render_lines(self.report())
 
     def __bool__(self) -> bool:
         """Return whether all steps still apply and the violation is gone."""

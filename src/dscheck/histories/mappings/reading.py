@@ -20,7 +20,6 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
-from dscheck.common.garbage import collect_garbage_rarely
 from dscheck.common.mappings import (
     Invoke,
     MappingOptions,
@@ -30,6 +29,7 @@ from dscheck.common.mappings import (
     get_options,
     load_mapping,
 )
+from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError

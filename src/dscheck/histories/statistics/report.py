@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from dscheck.common.formatting import plural
-from dscheck.common.report import html
 from dscheck.common.report.tree import (
     Block,
     Fact,
@@ -24,22 +23,29 @@ from dscheck.histories.statistics.measures import (
     describe_littles_law,
     format_seconds,
 )
-from dscheck.histories.statistics.page import format_tooltips, render_dashboard
 
 _MAX_LISTED_KEYS: Final = 5
 _BAR_WIDTH: Final = 30
 
 
 def build_report(statistics: Statistics) -> Report:
+    def draw_dashboard() -> str:
+        from dscheck.histories.statistics.page import render_dashboard  # slow to import, and seldom needed
+
+        return render_dashboard(statistics)
+
     blocks: list[Block] = [_tabulate_functions(statistics), Facts(list(_list_facts(statistics)))]
     if statistics.load and statistics.load.keys > 1:
         blocks.append(_tabulate_keys(statistics.load))
-    dashboard = Figure(lambda: render_dashboard(statistics), fallback=blocks)
+    dashboard = Figure(draw_dashboard, fallback=blocks)
     return Report(_format_headline(statistics), verdict=None, blocks=[dashboard])
 
 
 def render_page(statistics: Statistics) -> str:
     """Return a self-contained HTML page."""
+    from dscheck.common.report import html
+    from dscheck.histories.statistics.page import format_tooltips
+
     tooltips = format_tooltips(statistics.over_time) if statistics.over_time else []
     return html.render_page(build_report(statistics), __package__, data=tooltips)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
@@ -12,7 +12,6 @@ from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.html import render_block
-from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import (
     Fact,
     Facts,
@@ -52,9 +51,6 @@ class Conformance(Outcome):
             fallback=[Preformatted(steps), reasons],
         )
         return Report(self.headline, self.verdict, [evidence, Facts(facts + self.account.facts())])
-
-    def lines(self) -> Iterator[Line]:
-        return render_lines(self.report())
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/adapters.md describes it."""

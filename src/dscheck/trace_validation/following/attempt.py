@@ -12,9 +12,9 @@ from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.garbage import collect_garbage_rarely
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
+from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.errors import HistoryError
 from dscheck.trace_validation.following.search import Search

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from html import escape
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -12,7 +11,6 @@ from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.terminal import format_caption, format_step
 from dscheck.common.formatting import plural
-from dscheck.common.html.document import document
 from dscheck.common.report import html
 from dscheck.common.report.tree import (
     Paragraph,
@@ -27,43 +25,6 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _NODES_PER_TABLE: Final = 3
-
-
-@dataclass(frozen=True, kw_only=True)
-class PageContent:
-    """The content of a page: a verdict, and its counterexample if there is one."""
-
-    title: str
-    """The verdict in one line."""
-    kind: str
-    """The CSS class of the header: kept, broken or unknown."""
-    facts: tuple[str, ...] = ()
-    """Lines with the parameters and statistics."""
-    warnings: tuple[str, ...] = ()
-    quotation: str = ""
-    """Preformatted text after the warnings."""
-    finding: Finding | None = None
-    trace: Trace | None = None
-
-
-def render_page(content: PageContent) -> str:
-    """Return the complete HTML document."""
-    parts = [*_render_header(content)]
-    if content.finding is not None:
-        parts += _render_finding(content.finding)
-    if content.trace is not None and content.trace.steps:
-        parts += _render_diagram(content.trace, content.finding)
-    data = None if content.trace is None else _build_script_data(content.trace)
-    return document(content.title, parts, __package__, data=data or {"start": [], "steps": []})
-
-
-def _render_header(content: PageContent) -> Iterator[str]:
-    yield f'<header class="{content.kind}"><h1>{escape(content.title)}</h1>'
-    yield from (f"<p>{escape(fact)}</p>" for fact in content.facts)
-    yield "</header>"
-    yield from (f'<p class="warning">{escape(text)}</p>' for text in content.warnings)
-    if content.quotation:
-        yield f'<section><pre style="overflow-x: auto">{escape(content.quotation)}</pre></section>'
 
 
 def render_trace_page(report: Report, trace: Trace | None) -> str:
