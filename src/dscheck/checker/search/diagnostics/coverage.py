@@ -13,7 +13,6 @@ from dscheck.checker.traces.trace import Trace
 from dscheck.common.report.tree import (
     Block,
     Preformatted,
-    Report,
     Row,
     Section,
     Table,
