@@ -32,6 +32,8 @@ MOVED: Final[dict[str, str]] = {
     "dscheck.histories.formats.columns.spans": "dscheck.histories.formats.columns.readers.spans",
     "dscheck.histories.formats.columns.tables": "dscheck.histories.formats.columns.reading",
     "dscheck.histories.recorder": "dscheck.histories.capture.recorder",
+    "dscheck.models.consensus._raft_parts": "dscheck.models.consensus.raft",
+    "dscheck.models.replication._viewstamped_parts": "dscheck.models.replication.viewstamped_replication",
     "dscheck.recording.systems.duckdb": "dscheck.recording.systems.databases.duckdb",
     "dscheck.recording.systems.etcd": "dscheck.recording.systems.key_value.etcd",
     "dscheck.recording.systems.kafka": "dscheck.recording.systems.brokers.kafka",

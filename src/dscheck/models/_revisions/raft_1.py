@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from dscheck import Node, durable, each, require
 from dscheck.checker.notation.members import ABSENT
-from dscheck.models.consensus._raft_parts import Ack, AppendEntries, Log, Server
-from dscheck.models.consensus.raft import Raft
+from dscheck.models.consensus.raft import Ack, AppendEntries, Log, Raft, Server
 
 
 class DurableState(Node):

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dscheck.models.replication._viewstamped_parts import Replica
-from dscheck.models.replication.viewstamped_replication import ViewstampedReplication
+from dscheck.models.replication.viewstamped_replication import Replica, ViewstampedReplication
 
 
 class ViewstampedReplication1(ViewstampedReplication):

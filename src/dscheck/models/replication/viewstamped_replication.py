@@ -18,18 +18,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import combinations
-from typing import ClassVar, TypeVar
+from typing import ClassVar, Literal, TypeVar
 
 from dscheck import (
     Count,
     Message,
     Model,
+    Node,
     action,
     always,
     before,
     bound,
     budget,
     choose,
+    durable,
     every_step,
     mutant,
     param,
@@ -39,16 +41,59 @@ from dscheck import (
     var,
     volatile,
 )
-from dscheck.models.replication._viewstamped_parts import (
-    DoViewChange,
-    Log,
-    Prepare,
-    PrepareOk,
-    Recovery,
-    RecoveryResponse,
-    Replica,
-    StartViewChange,
-)
+
+Log = tuple[int, ...]
+"""Each operation is represented by the view in which it was requested."""
+
+
+class Prepare(Message):
+    """The primary's log, after a new request. It also stands for StartView."""
+
+    view: int
+    log: Log
+
+
+class PrepareOk(Message):
+    view: int
+    length: int
+
+
+class StartViewChange(Message):
+    view: int
+
+
+class DoViewChange(Message):
+    """A replica's log, sent to the primary of the new view."""
+
+    view: int
+    last: int
+    """The latest view in which its status was normal."""
+    log: Log
+
+
+class Recovery(Message):
+    """A request for the current state, with a fresh nonce."""
+
+    nonce: int
+
+
+class RecoveryResponse(Message):
+    nonce: int
+    view: int
+    log: Log
+    """Empty unless the sender is the primary."""
+
+
+class Replica(Node):
+    view: int = durable(0)
+    nonce: int = durable(0)
+    """The number of its recoveries. A clock would do as well."""
+
+    status: Literal["normal", "view change", "crashed", "recovering"] = volatile("crashed")
+    last: int = volatile(0)
+    """The latest view in which its status was normal."""
+    log: Log = volatile(())
+
 
 Answer = TypeVar("Answer", bound=Message)
 
