@@ -6,6 +6,9 @@ leader starts a higher ballot, and proposes "aborted" unless an acceptor reports
 
 As in the paper's specification, leader election, the registrar, the request to prepare and liveness are left
 out.
+
+A sent message stays in the network forever. So the leader does not store promises and votes, as an
+implementation would: it looks them up in the network.
 """
 
 from __future__ import annotations
@@ -144,6 +147,7 @@ class PaxosCommit(CommitProtocol):
 
     @action
     def take_over(self, leader: Leader, rm: RM, b: Ballot) -> None:
+        """Time out on a resource manager, and start a higher ballot of its instance."""
         for a in self.voters:
             leader.send(a, Prepare(rm=rm, ballot=b))
 
@@ -165,13 +169,17 @@ class PaxosCommit(CommitProtocol):
         return combinations(self.voters, self.acceptors // 2 + 1)
 
     def promise_from(self, a: Acceptor, rm: RM, ballot: int) -> Vote | None:
-        """Return the vote in an acceptor's promise; None if it has not promised."""
+        """Return the last vote that `a` reported in its promise; None if it has sent no promise.
+
+        This tests for each promise that `a` could have sent, so that the step depends only on those messages.
+        """
         fates: tuple[Fate, ...] = ("prepared", "aborted")
         possible = (NO_VOTE, *(Vote(b, fate) for b in range(ballot) for fate in fates))
         promises = (Promise(rm=rm, ballot=ballot, last=vote, src=a, dst=self.leader) for vote in possible)
         return next((m.last for m in promises if m in self.in_flight(Promise)), None)
 
     def highest_vote_value(self, votes: list[Vote]) -> Fate | None:
+        """Return the value of the vote with the highest ballot; None if no acceptor has voted."""
         return max(votes).fate
 
     @receive

@@ -75,6 +75,7 @@ class ThreePhaseCommit(Model):
         p.state = "pre-committed"
 
     def all_prepared(self) -> bool:
+        """Return whether the coordinator is up, and all participants have voted yes."""
         return self.coordinator.up and all(
             p.state not in ("working", "aborted") for p in self.all(Participant)
         )

@@ -154,6 +154,7 @@ class TwoPhaseCommit(CommitProtocol):
 
     @action
     def give_up(self, rm: RM) -> None:
+        """Abort unilaterally, which is allowed only before preparing."""
         require(rm.state == "working")
         rm.state = "aborted"
 

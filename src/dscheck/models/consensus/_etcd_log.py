@@ -57,7 +57,7 @@ class _Servers(dict[str, _Notes]):
 
 @mapping
 def read_event(model: Model, record: Any, notes: dict[str, Any]) -> Reading | list[Reading] | Start | None:
-    """Read a record of etcd's trace logger. Other records of the same logger are passed over."""
+    """Read a record of etcd's trace logger. Other records of the same logger are skipped."""
     event = record.get("event", record)
     if not isinstance(event, dict) or "nid" not in event:
         return [] if "level" in record else None

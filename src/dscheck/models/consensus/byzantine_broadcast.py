@@ -56,7 +56,9 @@ class ByzantineBroadcast(Model):
     sent: Value | None = var(None)
     """The value of a correct sender; None if the sender is faulty."""
     echoes: dict[Value, set[Process]] = var(each(set()))
+    """The correct processes that have sent ECHO for each value."""
     vouchers: dict[Value, set[Process]] = var(each(set()))
+    """The correct processes that have sent READY for each value."""
 
     def setup(self) -> None:
         self.make(Process, self.processes - self.traitors, "p")
@@ -76,10 +78,11 @@ class ByzantineBroadcast(Model):
 
     @action
     def ready(self, p: Process, v: Value) -> None:
-        """Send READY."""
+        """Send READY, counting only messages from correct processes."""
         self.send_ready(p, v, lies=0)
 
     def send_ready(self, p: Process, v: Value, lies: int) -> None:
+        """Send READY if a threshold is reached. `lies` is the number of messages from faulty processes."""
         require(p.vouched is None)
         require(
             self.is_echo_quorum(len(self.echoes[v]) + lies)
@@ -93,6 +96,7 @@ class ByzantineBroadcast(Model):
         self.accept(p, v, lies=0)
 
     def accept(self, p: Process, v: Value, lies: int) -> None:
+        """Deliver the value if there are enough READYs, `lies` of them from faulty processes."""
         require(p.delivered is None and self.is_delivery_quorum(len(self.vouchers[v]) + lies))
         p.delivered = v
 
@@ -112,6 +116,7 @@ class ByzantineBroadcast(Model):
 
     @action(fair=False)
     def echo_a_traitor(self, p: Process, v: Value) -> None:
+        """Echo any value, because a faulty sender may send a different one to each process."""
         require(self.sent is None)
         self.send_echo(p, v)
 

@@ -41,7 +41,7 @@ from dscheck.models.consensus._etcd_server import (
 
 
 class EtcdRaft(Model):
-    """Raft at the grain of etcd's library: Ready batches, pipelined appends, heartbeats and snapshots."""
+    """Raft as in etcd's library: Ready batches, pipelined appends, heartbeats and snapshots."""
 
     pinned: ClassVar = (Count({}, 134_412, 2_066_016), Count({"nodes": 2, "extensions": True}, 5_322, 80_538))
     nodes: int = param(3, "servers", least=1, most=64)
@@ -73,6 +73,7 @@ class EtcdRaft(Model):
         return m.term == s.term
 
     def is_from_leader(self, s: Server, m: RaftMessage) -> bool:
+        """Return whether the message is from the current term's leader. If so, a candidate steps down."""
         if not self.check_term(s, m) or s.role == "leader":
             return False
         if s.role == "candidate":
@@ -81,6 +82,7 @@ class EtcdRaft(Model):
 
     @action
     def ready(self, s: Server) -> None:
+        """Process a Ready: write the state to the disk, and then send the outbox."""
         s.disk = s.term, s.vote, s.terms, s.last, s.commit
         for m in s.outbox:
             s.send(m.dst, m)
@@ -109,7 +111,7 @@ class EtcdRaft(Model):
     def on_vote(self, s: Server, m: MsgVote) -> None:
         is_newer = m.term > s.term
         if is_newer and self.extensions and choose((False, True)):
-            return  # CheckQuorum: it has heard from a leader recently
+            return  # CheckQuorum: a leader has contacted it recently
         if self.check_term(s, m):
             grants = s.vote in (None, m.src) and (m.log_term, m.index) >= (s.term_at(s.last), s.last)
             if grants and s.vote is None and not is_newer:
@@ -137,7 +139,7 @@ class EtcdRaft(Model):
 
     @action
     def learn_term(self, s: Server) -> None:
-        """A rejected pre-vote, which the library does not log, has a newer term."""
+        """Adopt a newer term from a rejected pre-vote, which the library does not log."""
         require(self.extensions)
         self.become_follower(s, s.term + 1)
 

@@ -9,6 +9,9 @@ learners, client retries, reconfiguration and log compaction.
 
 The rule that the highest ballot's vote counts needs `--ballots 3`, a long search. `paxos --ballots 3` tests
 it in seconds.
+
+The first server starts as the leader of ballot 1, without a phase 1, since there is no lower ballot. A sent
+message stays in the network, so a leader counts promises and votes there instead of storing them.
 """
 
 from __future__ import annotations

@@ -5,6 +5,12 @@ Win a Turing Award" (2019), module Paxos. It refines `voting`. Messages are dela
 out: leader election, rejections, separate learners, and liveness.
 
 The rule that the highest-numbered vote counts is tested only with `--ballots 3`.
+
+The proposer departs from "Paxos Made Simple": it has one fixed ballot, and does not store the promises that
+it receives. As in the TLA+ module, a sent message stays in the network forever. So on each promise the
+proposer picks a quorum, and looks up its members' promises in the network (`promise_from`). An implementation
+collects them in a variable instead. Likewise, a value is chosen once the network holds a majority of Accepted
+messages for it in one ballot.
 """
 
 from __future__ import annotations
@@ -81,7 +87,9 @@ class Acceptor(Node):
     """A voter, which persists its state before it replies."""
 
     promised: int = durable(BEFORE_ALL)
+    """The highest ballot that it has promised or voted in (maxBal)."""
     last: Vote = durable(NO_VOTE)
+    """Its vote with the highest ballot (maxVBal and maxVal)."""
 
 
 class Paxos(Model):
@@ -134,12 +142,16 @@ class Paxos(Model):
         return combinations(self.acceptors, self.nodes // 2 + 1)
 
     def promise_from(self, a: Acceptor, p: Proposer) -> Vote | None:
-        """Return the vote in an acceptor's promise; None if it has not promised."""
+        """Return the last vote that `a` reported in its promise to `p`; None if it has sent no promise.
+
+        This tests for each promise that `a` could have sent, so that the step depends only on those messages.
+        """
         possible = (NO_VOTE, *(Vote(b, v) for b in before(p.ballot) for v in self.choices))
         promises = (Promise(ballot=p.ballot, last=vote, src=a, dst=p) for vote in possible)
         return next((m.last for m in promises if m in self.in_flight(Promise)), None)
 
     def highest_vote_value(self, votes: list[Vote]) -> Value | None:
+        """Return the value of the vote with the highest ballot; None if no acceptor has voted."""
         return max(votes).value
 
     @receive
@@ -227,6 +239,7 @@ class Paxos(Model):
 
     @refines(lambda self: Voting(nodes=self.nodes, values=self.values, ballots=self.ballots))
     def voting(self, spec: Voting, a: Acceptor) -> None:
+        """The refinement mapping: an acceptor's votes are the Accepted messages that it has sent."""
         voter = spec.acceptors[self.acceptors.index(a)]
         voter.ballot = a.promised
         for p in self.proposers:

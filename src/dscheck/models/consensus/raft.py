@@ -7,6 +7,10 @@ snapshots, client sessions, membership changes (see `raft_membership`) and pre-v
 The default size has too many states to finish: use `--depth 12`, `--nodes 2`, or `--terms 1 --engine
 symbolic`. None of these tests the election restriction, which takes three servers, two terms and `--crashes 0
 --depth 13`.
+
+Comments give the names of figure 2 of the paper. Unlike there, an AppendEntries request carries at most one
+entry, and the leader instead of the follower caps leaderCommit at that entry. The response carries the new
+matchIndex instead of a success flag. A server does not reply when it refuses a vote in its current term.
 """
 
 from __future__ import annotations
@@ -54,7 +58,7 @@ class Vote(Message):
 
 
 class AppendEntries(Message):
-    """The AppendEntries request."""
+    """A request to append entries. Without entries, it is a heartbeat."""
 
     term: int
     prev: int  # prevLogIndex

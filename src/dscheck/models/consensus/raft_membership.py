@@ -104,13 +104,13 @@ class RaftMembership(Model):
 
     @action
     def add_server(self, s: Server, other: Server) -> None:
-        """AddServer."""
+        """Append a configuration with one more server."""
         require(s.leads and other not in s.members)
         self.change_configuration(s, tuple(sorted((*s.members, other))))
 
     @action
     def remove_server(self, s: Server, other: Server) -> None:
-        """RemoveServer, which may remove the leader itself."""
+        """Append a configuration without one server, which may be the leader itself."""
         require(s.leads and other in s.members and len(s.members) > 1)
         self.change_configuration(s, tuple(m for m in s.members if m is not other))
 
@@ -148,7 +148,7 @@ class RaftMembership(Model):
 
     @always
     def leader_completeness(self, s: Server) -> bool:
-        """Leader completeness: every leader from the term of a commit on has the committed log."""
+        """The leader of a commit's term, and of every later term, has the committed log."""
         is_due = s.leads and s.term >= self.committed[-1].term
         return not is_due or s.log[: len(self.committed)] == self.committed
 

@@ -109,6 +109,7 @@ class RaftPrevote(Model):
 
     @action
     def append(self, s: Server, to: Server) -> None:
+        """Replicate the leader's log to a server. This also serves as a heartbeat."""
         require(s.leads and s is not to and to.term <= s.term)
         to.last = s.last
         self.become_follower(to, s)
@@ -117,7 +118,7 @@ class RaftPrevote(Model):
 
     @always
     def election_safety(self, a: Server, b: Server) -> bool:
-        """Election safety: at most one leader per term."""
+        """There is at most one leader per term."""
         return a is b or not (a.leads and b.leads and a.term == b.term)
 
     @every_step
@@ -162,6 +163,7 @@ class RaftPrevote(Model):
 
     @sometimes
     def election_fails(self, s: Server) -> bool:
+        """A candidate has started a term that no other server has seen."""
         return s.term == 1 and all(v.term == 0 for v in s.peers)
 
 

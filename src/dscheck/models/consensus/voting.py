@@ -76,13 +76,13 @@ class Voting(Model):
 
     @action
     def promise(self, a: Acceptor, b: Ballot) -> None:
-        """IncreaseMaxBal."""
+        """Promise to vote in no ballot below `b` (IncreaseMaxBal)."""
         require(a.ballot < b)
         a.ballot = b
 
     @action
     def vote(self, a: Acceptor, b: Ballot, v: Value) -> None:
-        """VoteFor."""
+        """Vote for a value that is safe in this ballot (VoteFor)."""
         require(self.may_vote(a, b) and a.votes[b] is None)
         require(self.is_unopposed(v, b) and any(self.shows_safe(q, v, b) for q in self.quorums()))
         a.ballot, a.votes[b] = b, v

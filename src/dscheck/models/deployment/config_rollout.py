@@ -42,7 +42,6 @@ class ConfigRollout(Model):
 
     @action
     def reload_config(self, s: Server) -> None:
-        """Reload the configuration."""
         s.flag = self.flag
 
     @action
@@ -81,7 +80,7 @@ class ConfigRollout(Model):
     def is_off_everywhere(self) -> bool:
         return not self.flag and not any(s.flag for s in self.all(Server))
 
-    # -- what must hold
+    # -- properties
 
     @always
     def flag_is_compatible(self, s: Server) -> bool:

@@ -128,21 +128,23 @@ class ConsistentHashing(Model):
         require(c.view != self.ring)
         c.view = self.ring
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, s: Server, k: Key) -> bool:
+        """The owner of a written key has its data."""
         return k not in s.answers_for or k not in self.written or k in s.data
 
     @every_step
     def monotonicity(self, k: Key) -> bool:
-        """Monotonicity: a key moves only to a joining server, or from a leaving one."""
+        """A key moves only to a joining server, or from a leaving one."""
         old_ring, new_ring = before(lambda: self.ring), self.ring
         old, new = self.successor(k, old_ring), self.successor(k, new_ring)
         return old is new or old not in new_ring or new not in old_ring
 
     @eventually_always
     def routing_converges(self, c: Client, k: Key) -> bool:
+        """Eventually every client routes each key to its owner."""
         return k in self.successor(k, c.view).answers_for
 
     @sometimes

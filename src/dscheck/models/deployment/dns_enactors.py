@@ -41,7 +41,7 @@ class DnsEnactors(Model):
     """DNS automation of DynamoDB: the active plan is never deleted, and the newest can be applied."""
 
     pinned: ClassVar = (Count({}, 339, 983), Count({"enactors": 3}, 1_839, 7_533))
-    enactors: int = param(2, "automations that apply plans", least=1)
+    enactors: int = param(2, "enactors, which apply plans", least=1)
     plans: int = param(4, "plans that are made", least=1)
     keep: int = param(1, "older plans that are kept", least=0)
     crashes: int = budget("crash", 1)
@@ -88,7 +88,7 @@ class DnsEnactors(Model):
     def first_kept(self, e: Enactor) -> int:
         return e.plan - self.keep
 
-    # -- what must hold
+    # -- properties
 
     @always
     def resolves(self) -> bool:

@@ -99,6 +99,7 @@ class Resharding(Model):
 
     @action
     def open(self) -> None:
+        """Start accepting writes at the target: the cutover."""
         require(not self.new.accepts and self.is_closed() and self.has_caught_up())
         self.new.accepts = True
 
@@ -113,7 +114,7 @@ class Resharding(Model):
         require(self.new.accepts and self.old.rows[r])
         self.old.rows[r] = 0
 
-    # -- what must hold
+    # -- properties
 
     @always
     def one_writable_shard(self) -> bool:
@@ -138,6 +139,7 @@ class Resharding(Model):
 
     @sometimes
     def moves_a_late_write(self, r: Row) -> bool:
+        """The last write went to the source, and the cutover has followed it."""
         return self.new.accepts and self.old.rows[r] > self.writes
 
 

@@ -74,7 +74,7 @@ class SchemaMigration(Model):
     def all_run_at_least(self, version: int) -> bool:
         return all(s.version >= version for s in self.all(Server))
 
-    # -- what must hold
+    # -- properties
 
     @always
     def reads_the_last_value(self, s: Server) -> bool:

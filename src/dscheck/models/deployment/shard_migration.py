@@ -35,7 +35,7 @@ Write = NewType("Write", int)
 
 
 class Handoff(Message):
-    """The handoff of ownership."""
+    """The transfer of ownership. `move` is its epoch."""
 
     move: int
 
@@ -109,7 +109,7 @@ class ShardMigration(Model):
     def is_new(self, s: Server, m: Handoff) -> bool:
         return m.move > s.move
 
-    # -- what must hold
+    # -- properties
 
     @always
     def one_owner(self, a: Server, b: Server) -> bool:

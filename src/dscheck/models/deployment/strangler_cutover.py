@@ -88,7 +88,7 @@ class StranglerCutover(Model):
     def has_caught_up(self, system: System) -> bool:
         return self.accepted <= self.stored[system]
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, f: Facade, w: Write) -> bool:

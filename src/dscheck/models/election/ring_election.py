@@ -41,7 +41,7 @@ class Elected(Message):
 class Process(Node):
     id: int = var(0)
     state: Literal["asleep", "eager", "awake"] = var("asleep")
-    """An eager process will initiate an election; one that is awake is a participant."""
+    """Eager: it will start an election. Asleep: it waits for a message. Awake: it is a participant."""
     leader: int | None = var(None)
 
 

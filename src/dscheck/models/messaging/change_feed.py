@@ -92,7 +92,7 @@ class ChangeFeed(Model):
         """Return whether this row will never be committed."""
         return gap.state == "rolled back"
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_missed(self, t: Transaction) -> bool:

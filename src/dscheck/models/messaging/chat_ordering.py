@@ -29,10 +29,13 @@ from dscheck import (
 )
 
 
-class Post(Message): ...
+class Post(Message):
+    """A new chat message, from its author to the server."""
 
 
 class Deliver(Message):
+    """A chat message with its sequence number, from the server to a phone."""
+
     number: int
     author: Phone
 
@@ -90,10 +93,11 @@ class ChatOrdering(Model):
     def show(self, p: Phone, author: Phone) -> None:
         p.shown.append(author)
 
-    # -- what must hold
+    # -- properties
 
     @always
     def causal_order(self, p: Phone, author: Phone) -> bool:
+        """A reply is shown only after the message that it answers."""
         if author not in p.shown or author.answers is None:
             return True
         return author.answers in p.shown[: p.shown.index(author)]
@@ -109,6 +113,7 @@ class ChatOrdering(Model):
 
     @eventually_always
     def complete(self, p: Phone, author: Phone) -> bool:
+        """Eventually every phone shows every message."""
         return author.wrote == (author in p.shown)
 
     @sometimes

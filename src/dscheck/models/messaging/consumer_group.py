@@ -109,7 +109,7 @@ class ConsumerGroup(Model):
     def is_current(self, c: Consumer) -> bool:
         return c.generation == self.generation
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_skipped(self, r: Record) -> bool:

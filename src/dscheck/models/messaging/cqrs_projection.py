@@ -103,7 +103,7 @@ class CqrsProjection(Model):
     def may_switch(self, old: Table, new: Table) -> bool:
         return new.place >= old.place
 
-    # -- what must hold
+    # -- properties
 
     @always
     def read_your_writes(self, c: Client) -> bool:
@@ -111,7 +111,7 @@ class CqrsProjection(Model):
 
     @every_step
     def monotonic_reads(self, c: Client) -> bool:
-        """Monotonic reads: no client reads fewer comments than before."""
+        """No client reads fewer comments than before."""
         seen = before(lambda: c.read)
         return seen is None or c.read is None or seen <= c.read
 

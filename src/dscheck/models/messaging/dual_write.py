@@ -96,7 +96,7 @@ class DualWrite(Model):
     def handle_timeout(self, r: Request) -> None:
         """Handle a timeout by leaving the change in the log, to be retried."""
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_invented(self, r: Request) -> bool:

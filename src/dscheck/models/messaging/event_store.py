@@ -20,6 +20,7 @@ class Customer(Node):
     version: int | None = var(None)
     """The expected version: the length of the stream when it was loaded."""
     seated: frozenset[Customer] = var(frozenset())
+    """The customers who had a seat in the state that it loaded."""
     answer: Literal["seated", "full"] | None = var(None)
 
 
@@ -64,7 +65,10 @@ class EventStore(Model):
 
     @action
     def decide(self, c: Customer) -> None:
-        """Append an event, unless the customer is already seated or all seats are taken."""
+        """Append an event, unless the customer is already seated or all seats are taken.
+
+        A customer gets no reply to its append. It learns the outcome by loading the stream again.
+        """
         require(c.version is not None)
         if self.is_done(c):
             c.answer = "seated"
@@ -92,7 +96,7 @@ class EventStore(Model):
         require(self.drafts)
         self.snapshot = self.drafts.pop()
 
-    # -- what must hold
+    # -- properties
 
     @always
     def not_overbooked(self) -> bool:

@@ -54,6 +54,7 @@ class FeedFanout(Model):
     readers: int = param(1, "readers", least=1)
 
     famous: bool = var(False)
+    """Whether the author is a celebrity now."""
 
     def setup(self) -> None:
         self.make(Post, self.posts, "post")
@@ -91,7 +92,6 @@ class FeedFanout(Model):
 
     @action(fair=False)
     def unfollow(self, r: Reader) -> None:
-        """Unfollow the author."""
         require(r.follows)
         r.follows, r.feed = False, set()
 
@@ -114,7 +114,7 @@ class FeedFanout(Model):
     def is_pulled(self, p: Post) -> bool:
         return p.pulled
 
-    # -- what must hold
+    # -- properties
 
     @always
     def only_followers_see(self, r: Reader, p: Post) -> bool:
@@ -126,6 +126,7 @@ class FeedFanout(Model):
 
     @eventually_always
     def complete(self, r: Reader, p: Post) -> bool:
+        """Eventually a follower sees every published post."""
         return self.sees(r, p) or not (r.follows and p.state == "published")
 
     @sometimes

@@ -139,7 +139,7 @@ class HangingTransaction(Model):
     def accepts(self, p: Partition, m: Record) -> bool:
         return p.epoch == m.epoch
 
-    # -- what must hold
+    # -- properties
 
     @always
     def read_committed(self, p: Partition, e: Epoch) -> bool:
@@ -152,6 +152,7 @@ class HangingTransaction(Model):
 
     @always_eventually
     def no_hanging_transaction(self, p: Partition) -> bool:
+        """Every record is eventually decided by a marker, so the last stable offset advances."""
         return not p.undecided
 
     @sometimes

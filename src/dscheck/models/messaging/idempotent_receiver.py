@@ -48,10 +48,12 @@ class Sender(Node):
     sent: int = durable(0)
     """The sequence number of its latest order."""
     answered: set[Number] = durable(set())
+    """The sequence numbers that the receiver has acknowledged."""
 
 
 class Receiver(Node):
     latest: int = durable(0)
+    """The highest sequence number that it has processed: the upper end of the window."""
     remembered: set[Number] = durable(set())
     """The processed sequence numbers within the window."""
     effects: dict[Number, int] = durable(each(0))
@@ -113,7 +115,7 @@ class IdempotentReceiver(Model):
         r.latest = max(r.latest, number)
         r.remembered -= set(range(1, r.latest - self.window + 1))
 
-    # -- what must hold
+    # -- properties
 
     @always
     def no_duplicates(self, r: Receiver, number: Number) -> bool:

@@ -78,13 +78,13 @@ class KafkaReplication(Model):
 
     @action
     def shrink_isr(self, f: Broker) -> None:
-        """Shrink the ISR by a lagging follower."""
+        """Remove a lagging follower from the ISR."""
         require(not f.leads and f in self.in_sync)
         self.in_sync.remove(f)
 
     @action
     def expand_isr(self, f: Broker, leader: Broker) -> None:
-        """Expand the ISR by a follower that has caught up."""
+        """Add a follower that has caught up to the ISR."""
         require(leader.leads and f not in self.in_sync and f.fetches and self.has_caught_up(f, leader))
         self.in_sync.add(f)
 
@@ -130,7 +130,7 @@ class KafkaReplication(Model):
     def may_lead(self, b: Broker) -> bool:
         return b in self.in_sync
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, leader: Broker) -> bool:

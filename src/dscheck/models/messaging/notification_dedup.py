@@ -85,7 +85,7 @@ class NotificationDedup(Model):
         p.noted = True
         w.parcel, w.sent = None, False
 
-    # -- what must hold
+    # -- properties
 
     @always
     def no_duplicates(self, p: Parcel) -> bool:

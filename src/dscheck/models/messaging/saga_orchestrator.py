@@ -46,6 +46,7 @@ class Back(Message):
 
 class Service(Node):
     part: Literal["open", "done", "undone"] = durable("open")
+    """The state of its step: not yet run (open), done, or refused or compensated (undone)."""
 
 
 class Shop(Node):
@@ -54,6 +55,7 @@ class Shop(Node):
     turn: int | None = durable(None)
     """The index of the current service; None if the shop does not track the saga."""
     goes_back: bool = durable(False)
+    """Whether the saga is compensating."""
 
 
 class SagaOrchestrator(Model):
@@ -128,7 +130,7 @@ class SagaOrchestrator(Model):
         """Return whether this is the reply to the current command, and not a duplicate or a late one."""
         return shop.turn == self.row.index(m.src) and (isinstance(m, Back) or not shop.goes_back)
 
-    # -- what must hold
+    # -- properties
 
     @always
     def log_is_accurate(self, shop: Shop, s: Service) -> bool:

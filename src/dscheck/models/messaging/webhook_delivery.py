@@ -48,6 +48,7 @@ class Service(Node):
     version: int = durable(0)
     """The version of the order."""
     answered: set[Version] = durable(set())
+    """The versions whose events the endpoint has acknowledged."""
 
 
 class Endpoint(Node):
@@ -100,6 +101,7 @@ class WebhookDelivery(Model):
 
     @action
     def work(self, e: Endpoint, version: Version) -> None:
+        """Process an event from the inbox."""
         require(version in e.inbox)
         e.inbox.remove(version)
         if self.is_newer(e, version):
@@ -108,7 +110,7 @@ class WebhookDelivery(Model):
     def is_newer(self, e: Endpoint, version: Version) -> bool:
         return version > e.known
 
-    # -- what must hold
+    # -- properties
 
     @eventually_always
     def converges(self, s: Service, e: Endpoint) -> bool:

@@ -36,6 +36,7 @@ class Job(Node):
     """A message in the queue, and its effects."""
 
     state: Literal["waiting", "hidden", "deleted", "set aside"] = durable("waiting")
+    """A job is hidden during its visibility timeout. "Set aside" is the dead-letter queue."""
     tries: int = durable(0)
     """The number of deliveries."""
     effects: int = durable(0)
@@ -59,7 +60,7 @@ class WorkQueue(Model):
         Count({}, 878, 3_646),
         Count({"jobs": 2}, 11_040, 48_464),
     )
-    jobs: int = param(1, "jobs that can be done", least=1)
+    jobs: int = param(1, "jobs, besides one poison message", least=1)
     pool: int = param(2, "workers", least=1)
     tries: int = param(2, "deliveries before a job is dead-lettered", least=1)
     crashes: int = budget("crash", 1)
@@ -118,7 +119,7 @@ class WorkQueue(Model):
         require(isinstance(w.job, PoisonJob))
         w.job, w.is_done = None, False
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, j: Job) -> bool:

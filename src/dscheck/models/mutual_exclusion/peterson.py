@@ -32,6 +32,7 @@ Level = NewType("Level", int)
 
 class Process(Node):
     at: Literal["outside", "climbing", "announcing", "waiting", "critical"] = var("outside")
+    """The program counter. Per level: set the flag (climbing), set the victim (announcing), then wait."""
     level: Level = var(Level(0))
     """The level at which it competes; past the last one, it may enter."""
     passed: int = var(0)
@@ -67,14 +68,13 @@ class Peterson(Model):
 
     @action
     def become_victim(self, p: Process) -> None:
-        """Become the victim of this level."""
         require(p.at == "announcing")
         p.at, p.passed = "waiting", 0
         self.last[p.level] = p
 
     @action
     def check_flag(self, p: Process) -> None:
-        """Read the flags one at a time, including its own."""
+        """Read the next process's flag, and move on if that process is at a lower level or is `p` itself."""
         require(p.at == "waiting" and p.passed < self.nodes)
         other = self.processes[p.passed]
         require(other is p or self.is_below(other, p))
@@ -110,6 +110,7 @@ class Peterson(Model):
 
     @always
     def every_level_holds_one_back(self, level: Level) -> bool:
+        """At most N - L processes are past level L."""
         beyond = [p for p in self.processes if p.flag > level or p.at == "critical"]
         return len(beyond) <= self.nodes - level
 
@@ -142,7 +143,7 @@ class Peterson(Model):
 
     @ends
     def deadlock_free(self) -> bool:
-        """Deadlock freedom: no state is terminal."""
+        """No state is terminal. `@ends` checks only terminal states, so this rejects them all."""
         return False
 
     @sometimes

@@ -49,12 +49,14 @@ NOTHING = Held(Stamp(0, 0), None)
 
 
 class Query(Message):
-    """The request of the query phase."""
+    """The request of the query phase. In every message, `turn` is the number of the client's operation."""
 
     turn: int
 
 
 class TaggedValue(Message):
+    """The reply to a query: the server's value and its timestamp."""
+
     turn: int
     held: Held
 
@@ -80,6 +82,7 @@ class Client(Node):
     turn: int = var(0)
     """The number of operations that it has invoked."""
     phase: Literal["idle", "ask", "store"] = var("idle")
+    """The query phase is "ask", and the propagation phase is "store"."""
     newest: Held = var(NOTHING)
     """The newest value of the query phase, and then the one that it propagates."""
     heard: set[Server] = var(set())

@@ -166,7 +166,7 @@ class QuorumRegister(ReplicatedRegister):
 
     @sequentially_consistent(Register())
     def sequential_consistency(self) -> None:
-        """Sequential consistency: all operations have one order that respects each client's own."""
+        """All operations have one order that respects each client's own."""
 
 
 # -- deliberately wrong variants: each must be caught by the property that it names

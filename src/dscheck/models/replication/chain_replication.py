@@ -40,6 +40,8 @@ class Client(Node):
 
 
 class Update(Message):
+    """An update with its sequence number. The client that wrote it stands for the value."""
+
     number: int
     write: Client
 
@@ -90,6 +92,7 @@ class ChainReplication(Model):
         self.forward(s, len(s.log))
 
     def forward(self, s: Server, number: int) -> None:
+        """Send an update to the successor. The tail has none, and replies to the client."""
         write = s.log[number - 1]
         if s is not self.chain[-1]:
             s.send(self.chain[self.chain.index(s) + 1], Update(number=number, write=write))
@@ -117,11 +120,11 @@ class ChainReplication(Model):
         for number in range(1, len(s.log) + 1):
             self.forward(s, number)
 
-    # -- what must hold
+    # -- properties
 
     @linearizable(Register())
     def linearizability(self) -> None:
-        """Linearizability: each operation takes effect at one point between invocation and response."""
+        """Each operation takes effect at one point between invocation and response."""
 
     @always
     def update_propagation(self, a: Server, b: Server) -> bool:

@@ -50,6 +50,7 @@ class CrdtCounter(Model):
     added: int = var(0)
     """History variable: the total number of increments."""
     taken: int = var(0)
+    """History variable: the total number of decrements."""
 
     def setup(self) -> None:
         self.make(Replica, self.replicas, "r")
@@ -83,7 +84,7 @@ class CrdtCounter(Model):
     def merged(self, known: int, told: int) -> int:
         return max(known, told)
 
-    # -- what must hold
+    # -- properties
 
     @always
     def counts_once(self, r: Replica) -> bool:

@@ -45,7 +45,7 @@ class CrdtSet(Model):
 
     pinned: ClassVar = (Count({"devices": 2}, 119, 630), Count({}, 2_001))
     devices: int = param(3, "devices", least=2)
-    additions: int = param(2, "how often the article is added", least=2)
+    additions: int = param(2, "how often the element is added", least=2)
 
     added: set[Addition] = var(set())
     deleted: set[Addition] = var(set())
@@ -83,10 +83,11 @@ class CrdtSet(Model):
             to.listed.add(a)
             to.knew.add(a)
 
-    # -- what must hold
+    # -- properties
 
     @every_step
     def no_resurrection(self, d: Device, a: Addition) -> bool:
+        """A tag that a device has removed never becomes live there again."""
         was_removed = before(lambda: a in d.knew and a not in d.listed)
         return not was_removed or a not in d.listed
 

@@ -38,6 +38,7 @@ class Device(Node):
     file: Edit | None = var(None)
     """The edit that produced the current content; None if there is no file."""
     copies: set[Edit] = var(set())
+    """The conflict copies."""
     seen: set[Edit] = var(set())
     """The causal history: the current edit, and those that were superseded or deleted."""
 
@@ -92,13 +93,14 @@ class FileSync(Model):
         d.seen |= other.seen
 
     def is_kept(self, e: Edit, d: Device, other: Device) -> bool:
+        """Return whether neither device has overwritten or deleted this edit."""
         return all(s.file == e or e not in s.seen for s in (d, other))
 
     def conflict_copies(self, kept: set[Edit]) -> set[Edit]:
         """Return the edit that becomes a conflict copy: the earlier of two concurrent ones."""
         return {min(kept)} if len(kept) == 2 else set()
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, e: Edit) -> bool:

@@ -55,6 +55,7 @@ class GossipMembership(Model):
     restarts: int = budget("restart", 0)
 
     mistaken: int = var(0)
+    """The number of false suspicions so far."""
 
     def setup(self) -> None:
         self.make(Member, self.members, "m")
@@ -84,10 +85,11 @@ class GossipMembership(Model):
         """Return a member's refutation of the report that it is dead."""
         return Report(rumour.number + 1, dead=False)
 
-    # -- what must hold
+    # -- properties
 
     @recoverable
     def view_is_accurate(self, m: Member, other: Member) -> bool:
+        """A live member reports another as dead exactly if that one has crashed."""
         return not m.up or m.heard[other].dead != other.up
 
     @every_step

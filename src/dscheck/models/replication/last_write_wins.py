@@ -63,7 +63,7 @@ class LastWriteWins(Model):
         r.value = Version(self.next_timestamp(r), r, self.written, replaced)
 
     def next_timestamp(self, r: Replica) -> int:
-        """Return the timestamp of a new write: the clock, or more if the current version is not older."""
+        """Return the physical time, raised if necessary to exceed the timestamp of the current version."""
         return max(self.clock(r), r.value.time + 1) if r.value else self.clock(r)
 
     def clock(self, r: Replica) -> int:
@@ -81,10 +81,11 @@ class LastWriteWins(Model):
     def wins(self, new: Version, old: Version) -> bool:
         return (new.time, new.by) > (old.time, old.by)
 
-    # -- what must hold
+    # -- properties
 
     @every_step
     def no_resurrection(self, r: Replica) -> bool:
+        """A replica never returns to a write that its version has overwritten."""
         old = before(lambda: r.value)
         return old is None or r.value is None or r.value.number not in old.replaced
 

@@ -65,6 +65,7 @@ class LeaderLease(Model):
     written: int = var(0)
     """The latest committed write."""
     missed: int = var(0)
+    """The number of ticks that slow clocks have missed so far."""
 
     def setup(self) -> None:
         self.make(self.server, self.servers, "s")[0].leads = True
@@ -94,7 +95,6 @@ class LeaderLease(Model):
 
     @action
     def send_heartbeat(self, leader: Server) -> None:
-        """Send a heartbeat."""
         require(leader.leads)
         leader.heard.reset()
         leader.answers = {leader}
@@ -143,7 +143,7 @@ class LeaderLease(Model):
         require(leader.leads and leader.term == self.last_term and self.written == 0)
         self.written = leader.value = 1
 
-    # -- what must hold
+    # -- properties
 
     @always
     def reads_are_fresh(self, s: Server) -> bool:

@@ -41,6 +41,7 @@ Write = NewType("Write", int)
 
 class Region(Node):
     has: set[Write] = durable(set())
+    """The writes that it stores."""
     shows: int = durable(0)
     """The write that reads return."""
     writable: bool = volatile(False)
@@ -124,12 +125,13 @@ class MultiRegionFailover(Model):
         return not (r.up and r.writable)
 
     def may_take_over(self, r: Region, other: Region) -> bool:
+        """A region must catch up first, unless the other one is unreachable."""
         return not self.is_reachable(other) or not r.lacks(other)
 
     def is_reachable(self, other: Region) -> bool:
         return other.up and self.linked
 
-    # -- what must hold
+    # -- properties
 
     @always
     def one_primary(self, a: Region, b: Region) -> bool:
@@ -137,6 +139,7 @@ class MultiRegionFailover(Model):
 
     @always
     def within_rpo(self, r: Region) -> bool:
+        """The primary lacks at most `window` acknowledged writes."""
         return not r.writable or self.told - len(r.has) <= self.window
 
     @every_step

@@ -125,7 +125,7 @@ class PrimaryBackup(Model):
         """Return whether the log of `a` is at least as up to date: by epoch, then by length."""
         return (a.log_epoch, len(a.log)) >= (b.log_epoch, len(b.log))
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, s: Server, w: Write) -> bool:

@@ -99,11 +99,11 @@ class ReadRepair(Model):
         for r in asked:
             r.version = newest
 
-    # -- what must hold
+    # -- properties
 
     @linearizable(Register(0))
     def linearizability(self) -> None:
-        """Linearizability: each operation takes effect at one point between invocation and response."""
+        """Each operation takes effect at one point between invocation and response."""
 
     @sometimes
     def all_written(self, w: Writer) -> bool:
@@ -136,6 +136,7 @@ class SloppyQuorum(ReadRepair):
     """
 
     kept: int = var(0)
+    """The version that the stand-in holds."""
 
     @action
     def store_hint(self) -> None:

@@ -101,7 +101,7 @@ class SplitBrain(Model):
         """Return whether the leader's epoch is at least the highest that the storage has seen."""
         return s.epoch >= self.epoch
 
-    # -- what must hold
+    # -- properties
 
     @every_step
     def writers_in_epoch_order(self) -> bool:

@@ -107,7 +107,7 @@ class VersionVectors(Model):
         dot, other = (a.versions[c], b) if a.versions[c] else (b.versions[c], a)
         return dot if dot and dot.number > other.knows[dot.replica] else None
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_lost(self, c: Client) -> bool:

@@ -12,6 +12,8 @@ section 6). So here the view-number is durable, as in the original protocol.
 A primary always sends its whole log. Messages are delayed, duplicated or lost. If a majority is down at once,
 no replica can recover. Left out: the client table, the commit-number at backups, state transfer and
 reconfiguration.
+
+A sent message stays in the network, so a replica counts a quorum's messages there instead of storing them.
 """
 
 from __future__ import annotations

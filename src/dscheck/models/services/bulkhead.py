@@ -61,6 +61,7 @@ class Bulkhead(Model):
     size: int = param(2, "slots in each pool", least=1)
 
     taken: dict[Pool, int] = var(each(0))
+    """The number of occupied slots in each pool."""
 
     def setup(self) -> None:
         self.make(Order, self.orders, "order")
@@ -72,6 +73,7 @@ class Bulkhead(Model):
 
     @action
     def take(self, r: Request) -> None:
+        """Acquire a slot in the next pool that the request needs."""
         require(not r.is_done and r.places < len(self.pools(r)))
         pool = self.pools(r)[r.places]
         require(self.taken[pool] < self.size)
@@ -84,6 +86,7 @@ class Bulkhead(Model):
 
     @action(fair=False)
     def answer_late(self, r: Review) -> None:
+        """Answer a review. The action is not fair, so this may never happen."""
         self.finish(r)
 
     @action(fair=False)
@@ -97,7 +100,7 @@ class Bulkhead(Model):
         for pool in self.pools(r):
             self.taken[pool] -= 1
 
-    # -- what must hold
+    # -- properties
 
     @always
     def bounded_review_calls(self) -> bool:

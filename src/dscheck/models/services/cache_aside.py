@@ -119,7 +119,7 @@ class CacheAside(Model):
         require(self.cached is not None or self.lease is not None)
         self.cached = self.lease = None
 
-    # -- what must hold
+    # -- properties
 
     @always
     def coherent(self) -> bool:

@@ -45,6 +45,7 @@ class CacheStampede(Model):
     crashes: int = budget("crash", 1)
 
     is_full: bool = var(False)
+    """Whether the entry is cached."""
     lock: Client | None = var(None)
 
     def setup(self) -> None:
@@ -82,7 +83,6 @@ class CacheStampede(Model):
 
     @action
     def expire_entry(self) -> None:
-        """Expire the entry."""
         require(self.is_full)
         self.is_full = False
 
@@ -92,7 +92,7 @@ class CacheStampede(Model):
         require(self.lock is c)
         self.lock, c.is_late = None, c.state == "loading"
 
-    # -- what must hold
+    # -- properties
 
     @always
     def single_loader(self, a: Client, b: Client) -> bool:

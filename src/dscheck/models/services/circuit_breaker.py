@@ -81,7 +81,6 @@ class CircuitBreaker(Model):
 
     @action
     def receive_outcome(self, c: Caller) -> None:
-        """Receive the outcome of a call."""
         require(c.call in ("answered", "failed"))
         if self.is_current(c):
             self.record_outcome(c.call == "answered")
@@ -112,7 +111,7 @@ class CircuitBreaker(Model):
 
     @action
     def try_again(self) -> None:
-        """End the pause."""
+        """End the pause, and become half-open."""
         require(self.breaker == "open")
         self.change_state("half-open")
 
@@ -121,7 +120,7 @@ class CircuitBreaker(Model):
         self.current.clear()
         self.proof &= state != "open"
 
-    # -- what must hold
+    # -- properties
 
     @always
     def closes_only_after_success(self) -> bool:

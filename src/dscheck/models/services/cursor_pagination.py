@@ -25,7 +25,7 @@ class CursorPagination(Model):
     """Cursor pagination: no row is returned twice, and none that exists throughout is skipped."""
 
     pinned: ClassVar = (Count({}, 1_196, 5_480), Count({"rows": 6}, 30_764, 202_848))
-    rows: int = param(4, "rows that may be there", least=2)
+    rows: int = param(4, "rows that may exist", least=2)
     size: int = param(1, "rows on a page", least=1)
 
     present: set[Row] = var(set())
@@ -64,9 +64,10 @@ class CursorPagination(Model):
             self.done = True
 
     def remaining_rows(self) -> list[Row]:
+        """Return the rows after the cursor. A set variable iterates in sorted order."""
         return [row for row in self.present if self.cursor is None or row > self.cursor]
 
-    # -- what must hold
+    # -- properties
 
     @always
     def no_duplicates(self, row: Row) -> bool:

@@ -97,7 +97,7 @@ class DnsFailover(Model):
         """Return the TTL of the resolver's answer."""
         return r.left.value
 
-    # -- what must hold
+    # -- properties
 
     @always
     def fails_over_within_ttl(self, c: Client) -> bool:

@@ -57,8 +57,10 @@ class IdGenerator(Model):
     server: ClassVar[type[Server]] = Server
 
     made: int = var(0)
+    """The number of ids generated so far, including duplicates."""
     ids_made: set[Id] = var(set())
     corrected: int = var(0)
+    """How often a clock has been set back."""
 
     def setup(self) -> None:
         self.make(self.server, self.servers, "s")
@@ -93,7 +95,7 @@ class IdGenerator(Model):
     def worker_id(self, s: Server) -> int:
         return self.all(Server).index(s)
 
-    # -- what must hold
+    # -- properties
 
     @always
     def unique(self) -> bool:

@@ -145,7 +145,7 @@ class LeaseLock(Model):
         s.fence = token
         return True
 
-    # -- what must hold
+    # -- properties
 
     @always
     def no_lost_update(self, s: Storage) -> bool:

@@ -68,6 +68,7 @@ class LoadLevellingQueue(Model):
         self.pass_time(self.burst)
 
     def pass_time(self, users: int) -> None:
+        """Run one tick: admit new and retrying users, process requests, and count the timeouts."""
         if self.retries:
             users += self.gave_up
         queue = [*self.queue, self.admitted(users)]
@@ -95,7 +96,7 @@ class LoadLevellingQueue(Model):
         """Return whether the worker drops expired requests, which takes no time."""
         return True
 
-    # -- what must hold
+    # -- properties
 
     @always
     def within_capacity(self) -> bool:

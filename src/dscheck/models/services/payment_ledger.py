@@ -60,6 +60,7 @@ class PaymentLedger(Model):
         self.first, *_ = self.make(Request, self.requests, "r")
 
     def key(self, r: Request) -> Request:
+        """Return the idempotency key of a request. Every retry has that of the first request."""
         return self.first
 
     # -- the shop and its customer
@@ -72,12 +73,12 @@ class PaymentLedger(Model):
 
     @action
     def receive_response(self, r: Request, answer: Answer) -> None:
-        """Receive a response."""
         require(r.state == answer and self.told is None)
         self.told = answer
 
     @action
     def earn(self) -> None:
+        """Deposit enough for two purchases into the customer's account."""
         require(self.balance["bank"] == 0)
         self.transfer("bank", "customer", 2)
 
@@ -110,7 +111,7 @@ class PaymentLedger(Model):
     def store_response(self, key: Request, answer: Answer) -> None:
         self.answers[key] = answer
 
-    # -- what must hold
+    # -- properties
 
     @always
     def charged_once(self) -> bool:

@@ -74,7 +74,7 @@ class RateLimiter(Model):
         self.count.reset(0)
         self.passed.reset(0)
 
-    # -- what must hold
+    # -- properties
 
     @always
     def within_limit(self) -> bool:

@@ -70,6 +70,7 @@ class ReadReplicaCache(Model):
 
     @action(fair=False)
     def write_elsewhere(self) -> None:
+        """Write from another region, which sets no marker here."""
         require(self.primary <= self.writes)
         self.primary += 1
 
@@ -106,6 +107,7 @@ class ReadReplicaCache(Model):
             self.marker = 0
 
     def invalidation_limit(self) -> int:
+        """Return the latest version for which the cache may be invalidated."""
         return self.replica
 
     def may_clear_marker(self) -> bool:
@@ -114,6 +116,7 @@ class ReadReplicaCache(Model):
     # -- readers
 
     def read_database(self) -> int:
+        """Read from the primary if the remote marker is set, and otherwise from the replica."""
         return self.primary if self.marker else self.replica
 
     @action(fair=False)
@@ -131,7 +134,7 @@ class ReadReplicaCache(Model):
     def may_fill(self, r: Reader) -> bool:
         return r.has_lease
 
-    # -- what must hold
+    # -- properties
 
     @always
     def read_your_writes(self) -> bool:

@@ -53,6 +53,7 @@ class Service(Node):
 
     state: Literal["free", "booked", "cancelled"] = durable("free")
     paid: int = durable(0)
+    """The number of charges minus the number of refunds."""
 
 
 class Trip(Node):
@@ -143,7 +144,7 @@ class Saga(Model):
         """Record the cancellation, so that a late booking request is rejected."""
         s.state = "cancelled"
 
-    # -- what must hold
+    # -- properties
 
     @always
     def paid_once(self, s: Service) -> bool:

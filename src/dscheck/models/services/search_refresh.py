@@ -122,7 +122,7 @@ class SearchRefresh(Model):
     def is_settled(self) -> bool:
         return not self.in_flight(Change)
 
-    # -- what must hold
+    # -- properties
 
     @every_step
     def monotonic_reads(self, i: Index) -> bool:

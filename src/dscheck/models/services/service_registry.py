@@ -147,7 +147,7 @@ class ServiceRegistry(Model):
         c.knows.discard(c.waits_for)
         c.waits_for = None
 
-    # -- what must hold
+    # -- properties
 
     @always
     def graceful_shutdown(self, c: Client) -> bool:

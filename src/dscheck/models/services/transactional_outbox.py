@@ -93,6 +93,7 @@ class TransactionalOutbox(Model):
 
     @action
     def mark(self, s: Service, order: Order) -> None:
+        """Mark a published event as sent, by removing it from the outbox."""
         require(order in s.published)
         s.published.remove(order)
         self.remove_from_outbox(s, order)
@@ -115,7 +116,7 @@ class TransactionalOutbox(Model):
     def is_new(self, c: Consumer, order: Order) -> bool:
         return order not in c.seen
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_invented(self, s: Service, c: Consumer, order: Order) -> bool:

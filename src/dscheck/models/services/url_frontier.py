@@ -48,6 +48,7 @@ class UrlFrontier(Model):
     crashes: int = budget("crash", 1)
 
     frontier: dict[Page, Literal["unknown", "waiting", "borrowed", "stored"]] = var(each("unknown"))
+    """The state of each page. A "borrowed" page is leased to a fetcher."""
 
     def setup(self) -> None:
         self.domain(Page, range(1, self.pages + 1))
@@ -79,6 +80,7 @@ class UrlFrontier(Model):
                 self.frontier[link] = "waiting"
 
     def is_new(self, link: Page) -> bool:
+        """Return whether a link that was never seen is recognized as new. With an exact set, it always is."""
         return True
 
     @action
@@ -90,7 +92,7 @@ class UrlFrontier(Model):
     def is_abandoned(self, page: Page) -> bool:
         return all(f.page != page for f in self.all(Fetcher))
 
-    # -- what must hold
+    # -- properties
 
     @always
     def polite(self, a: Fetcher, b: Fetcher) -> bool:

@@ -82,11 +82,10 @@ class WriteThrough(Model):
 
     @action
     def expire_entry(self) -> None:
-        """Expire the entry."""
         require(self.cached)
         self.cached = 0
 
-    # -- what must hold
+    # -- properties
 
     @always
     def nothing_invented(self) -> bool:

@@ -35,6 +35,8 @@ class Payload(Message): ...
 
 
 class Token(Message):
+    """The token. `q` is the sum of the counters of the nodes that it has passed in this round."""
+
     q: int
     color: Color
 
@@ -97,6 +99,7 @@ class Ewd998(Model):
         return Token(q=q + p.counter, color="black" if p.color == "black" else color)
 
     def is_conclusive(self, p: Process) -> bool:
+        """Return whether the token and the initiator are white, and all counters add up to zero."""
         return p.token == (-p.counter, "white") and p.color == "white"
 
     @action

@@ -67,7 +67,6 @@ class BatchTransactions(Model):
 
     @action
     def receive_response(self, r: Request) -> None:
-        """Receive the response."""
         require(r.state == "sent" and not r.left)
         r.state = "answered"
         for i in self.all(Item):
@@ -79,7 +78,6 @@ class BatchTransactions(Model):
 
     @action(fair=False)
     def time_out(self, r: Request) -> None:
-        """Time out."""
         require(r.state == "sent" and sum(other.state == "given up" for other in r.peers) < self.timeouts)
         r.state = "given up"
 

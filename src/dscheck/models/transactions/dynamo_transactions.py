@@ -33,7 +33,7 @@ from dscheck import (
 
 
 class Writer(Node):
-    """A write transaction."""
+    """A write transaction. Comparing two of them compares their timestamps."""
 
     ledger: Literal["preparing", "committed", "cancelled"] = var("preparing")
 
@@ -96,6 +96,7 @@ class DynamoTransactions(Model):
 
     @action
     def finish(self, t: Writer, i: Item) -> None:
+        """Apply the ledger's decision to a prepared item."""
         require(i.pending is t and t.ledger != "preparing")
         i.pending = None
         if t.ledger == "committed":
@@ -124,10 +125,12 @@ class DynamoTransactions(Model):
 
     @always
     def atomic_writes(self, a: Item, b: Item) -> bool:
+        """Two items without a pending transaction have the same last writer."""
         return a.pending is not None or b.pending is not None or a.written is b.written
 
     @always
     def atomic_reads(self, r: Reader, a: Item, b: Item) -> bool:
+        """A successful read transaction sees the same writer in all items."""
         return len(r.read_again) < self.items or r.saw[a] is r.saw[b]
 
     @always

@@ -88,6 +88,7 @@ class Isolation(Model):
         self.versions[row].append(t)
 
     def start_operation(self, t: Transaction, row: Row) -> None:
+        """Count an operation. The first one takes the snapshot, at the levels that have one."""
         require(t.state == "active" and t.operations < self.operations and t not in self.versions[row])
         if t.operations == 0 and self.level in ("snapshot-isolation", "serializable"):
             t.snapshot = {other for other in t.peers if other.state == "committed"}
@@ -129,6 +130,7 @@ class Isolation(Model):
         return True
 
     def newest(self, row: Row, counts: Callable[[Transaction], bool]) -> Transaction | None:
+        """Return the row's last writer that satisfies `counts`; None for the initial version."""
         return next((writer for writer in reversed(self.versions[row]) if counts(writer)), None)
 
     def was_missing(self, t: Transaction, row: Row) -> bool:
@@ -185,6 +187,7 @@ class Isolation(Model):
         return any(self.is_before(version, u, row) for version in t.saw[row])
 
     def is_before(self, old: Transaction | None, new: Transaction, row: Row) -> bool:
+        """Return whether the version that `old` wrote precedes that of `new` in the row's version order."""
         versions = self.versions[row]
         return new in versions and (old is None or old in versions[: versions.index(new)])
 

@@ -52,7 +52,9 @@ class Finder(Node):
     attempt: int = var(0)
     """The attempt that it is recovering; 0 if none."""
     found: set[Key] = var(set())
+    """The keys whose intents it has found."""
     misses_one: bool = var(False)
+    """Whether it has found an intent to be missing, and prevented it."""
 
 
 class ParallelCommit(Model):
@@ -120,7 +122,7 @@ class ParallelCommit(Model):
 
     @action
     def push_txn(self, f: Finder, k: Key) -> None:
-        """PushTxn: read the record, and abort the transaction if it has not staged."""
+        """Read the record after meeting an intent, and abort the transaction if it has not staged."""
         require(k.written > 0 and f.attempt == 0)
         if self.record == "none":
             self.record = "aborted"
@@ -129,7 +131,7 @@ class ParallelCommit(Model):
 
     @action
     def query_intent(self, f: Finder, k: Key) -> None:
-        """QueryIntent: find an intent, or prevent it."""
+        """Find the key's intent, or prevent it from being written."""
         require(f.attempt > 0 and k not in f.found and not f.misses_one)
         if k.written == f.attempt:
             f.found.add(k)
@@ -142,7 +144,7 @@ class ParallelCommit(Model):
 
     @action
     def recover_txn(self, f: Finder) -> None:
-        """RecoverTxn: finalize the record, if it is still staging in the same attempt."""
+        """Finalize the record, if it is still staging in the same attempt."""
         require(f.misses_one or len(f.found) == self.keys)
         if self.record == "staging" and self.is_same_attempt(f):
             self.record = "aborted" if f.misses_one else "committed"
@@ -180,7 +182,7 @@ class ParallelCommit(Model):
 
     @sometimes
     def commits_in_the_last_attempt(self) -> bool:
-        """With one key there is no retry: recovery starts from an intent, so it misses none."""
+        """The last attempt commits. With one key any attempt counts, since recovery never forces a retry."""
         return self.told and self.record == "committed" and (self.staged == self.attempts or self.keys == 1)
 
 

@@ -51,6 +51,7 @@ class Reader(Node):
     """The timestamp of its snapshot."""
     read: set[Row] = var(set())
     saw: set[Writer | None] = var(set())
+    """The writers of the versions that it has read; None stands for the initial version."""
 
 
 class Percolator(Model):
@@ -67,6 +68,7 @@ class Percolator(Model):
     """The timestamp oracle's last timestamp."""
     lock: dict[Row, Writer | None] = var(each(None))
     versions: dict[Row, set[Writer]] = var(each(set()))
+    """The write records: the writers that have committed each row."""
 
     def setup(self) -> None:
         self.domain(Row, range(1, self.rows + 1))
@@ -86,7 +88,7 @@ class Percolator(Model):
 
     @action
     def prewrite(self, w: Writer, row: Row) -> None:
-        """Prewrite: lock the row, unless it is locked or was written after the start timestamp."""
+        """Lock the row, unless it is locked or was written after the start timestamp."""
         require(w.start > 0 and row not in w.locked and (row == PRIMARY or PRIMARY in w.locked))
         require(self.lock[row] is None and self.is_unchanged(w, row))
         self.lock[row] = w
@@ -97,7 +99,6 @@ class Percolator(Model):
 
     @action
     def get_commit_timestamp(self, w: Writer) -> None:
-        """Get the commit timestamp."""
         require(w.end == 0 and self.is_prewritten(w))
         w.end = self.next_timestamp()
 

@@ -157,6 +157,7 @@ class ClaimsSerializability(SnapshotIsolation):
         return any(self.explains(order) for order in permutations(self.log))
 
     def explains(self, order: tuple[Transaction, ...]) -> bool:
+        """Return whether a serial run in this order gives the same reads and the same final state."""
         there = dict.fromkeys(self.names, 0)
         for t in order:
             if any(t.saw[k] not in (None, version) for k, version in there.items()):

@@ -90,6 +90,7 @@ class TableFormatCommit(Model):
 
     @action
     def clean_up(self, file: Job) -> None:
+        """Garbage-collect an orphan file."""
         require(file in self.stored and file not in self.listed and self.is_old(file))
         self.stored.discard(file)
 

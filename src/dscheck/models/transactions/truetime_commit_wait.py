@@ -82,6 +82,7 @@ class TruetimeCommitWait(Model):
 
     @action
     def end(self, t: Transaction) -> None:
+        """End the commit wait: release the locks, and reply to the client."""
         require(t.state == "waiting" and self.is_past(t, t.time))
         t.state = "done"
 
@@ -93,7 +94,7 @@ class TruetimeCommitWait(Model):
 
     @always
     def external_consistency(self, t: Transaction, old: Transaction) -> bool:
-        """External consistency: a transaction has a greater timestamp than all that were done before it."""
+        """A transaction has a greater timestamp than all that were done before it."""
         return old not in t.before or old.time < t.time
 
     @sometimes
