@@ -31,7 +31,7 @@ from dscheck.common.verdict import Verdict
 COMMANDS = [
     "explore raft --nodes 3 --depth 4",
     "explore two_phase_commit --coverage",
-    "explore lease_lock --mutant ClaimsMutualExclusion",
+    "explore raft --mutant VotesTwice",
     "verify run.csv",
     "stats run.csv",
     pytest.param("prove two_phase_commit", marks=pytest.mark.slow),

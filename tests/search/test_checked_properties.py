@@ -44,7 +44,7 @@ class Triggered(Request):
 def test_holds_lists_the_properties_on_the_terminal_and_the_page() -> None:
     result = explore(Checked)
     assert "\n  checked   small, answered\n  reached   last after 2 steps\n" in str(result)
-    assert "checked small, answered" in result.to_html()
+    assert "<th>checked<td>small, answered" in result.to_html()
     assert dict(explore(Checked, properties=["small"]).summary_rows())["checked"] == "small"
     assert dict(explore(Checked, depth=1).summary_rows())["checked"] == "small"
     assert "checked" not in dict(explore(Checked, states=1).summary_rows())

@@ -23,10 +23,7 @@ from dscheck.checker.traces.pictures.mermaid import render_mermaid
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.pictures.sequence import MAX_STEPS, draw
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
-from dscheck.common.report.tree import (
-    Figure,
-    Report,
-)
+from dscheck.common.report.tree import Figure, Report
 from dscheck.common.verdict import Verdict
 from dscheck.models.consensus.raft import ForgetsItsVote
 from ladder_models import Greets, Ladder

@@ -14,10 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.report.text import format_facts
-from dscheck.common.report.tree import (
-    Fact,
-    Facts,
-)
+from dscheck.common.report.tree import Fact, Facts
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 

@@ -8,9 +8,7 @@ from html import escape
 from typing import TYPE_CHECKING, Self
 
 from dscheck.common.report.text import render_lines
-from dscheck.common.report.tree import (
-    Report,
-)
+from dscheck.common.report.tree import Report
 from dscheck.common.text import Line, join_lines
 from dscheck.common.verdict import Verdict
 

@@ -18,14 +18,7 @@ from dscheck.common.formatting import format_duration, plural
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.html import render_page
 from dscheck.common.report.text import render_lines
-from dscheck.common.report.tree import (
-    Block,
-    Fact,
-    Facts,
-    Figure,
-    Preformatted,
-    Report,
-)
+from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import MUTATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict

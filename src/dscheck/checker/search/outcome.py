@@ -13,14 +13,7 @@ from dscheck.checker.notation.revisions import find_revision
 from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
-from dscheck.common.report.tree import (
-    Block,
-    Fact,
-    Facts,
-    Figure,
-    Preformatted,
-    Report,
-)
+from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import Format
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict

@@ -22,13 +22,7 @@ from dscheck.checker.search.worker_pool import ClusterStats
 from dscheck.checker.traces.finding import Finding
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, format_size, plural
-from dscheck.common.report.tree import (
-    Block,
-    Figure,
-    Row,
-    Section,
-    Table,
-)
+from dscheck.common.report.tree import Block, Figure, Row, Section, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
 

@@ -21,13 +21,7 @@ from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.errors import DscheckError, HiddenState
 from dscheck.common.outcome import Outcome
-from dscheck.common.report.tree import (
-    Fact,
-    Facts,
-    Figure,
-    Preformatted,
-    Report,
-)
+from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import RESULT, StoredFileError
 from dscheck.common.verdict import Verdict
 

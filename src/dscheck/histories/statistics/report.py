@@ -6,15 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from dscheck.common.formatting import plural
-from dscheck.common.report.tree import (
-    Block,
-    Fact,
-    Facts,
-    Figure,
-    Report,
-    Row,
-    Table,
-)
+from dscheck.common.report.tree import Block, Fact, Facts, Figure, Report, Row, Table
 from dscheck.histories.statistics.measures import (
     FunctionMeasures,
     Latency,

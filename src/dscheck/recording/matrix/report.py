@@ -13,15 +13,7 @@ from typing import Final
 
 from dscheck.common.report import html
 from dscheck.common.report.text import format_block
-from dscheck.common.report.tree import (
-    Block,
-    Fact,
-    Facts,
-    Figure,
-    Preformatted,
-    Report,
-    Section,
-)
+from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report, Section
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.recording.matrix.cells import LEGEND, Cell, Row, collect_columns, sum_accounts

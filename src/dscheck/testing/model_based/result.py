@@ -12,13 +12,7 @@ from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.html import render_block
-from dscheck.common.report.tree import (
-    Fact,
-    Facts,
-    Figure,
-    Preformatted,
-    Report,
-)
+from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import CONFORMANCE
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict

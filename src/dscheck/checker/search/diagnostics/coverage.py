@@ -10,13 +10,7 @@ from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.trace import Trace
-from dscheck.common.report.tree import (
-    Block,
-    Preformatted,
-    Row,
-    Section,
-    Table,
-)
+from dscheck.common.report.tree import Block, Preformatted, Row, Section, Table
 from dscheck.common.text import Line
 
 if TYPE_CHECKING:

@@ -9,10 +9,7 @@ from typing import Final
 
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.common.formatting import format_duration
-from dscheck.common.report.tree import (
-    Row,
-    Table,
-)
+from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import escape_unprintable
 
 _MIN_PYTHON_SECONDS: Final = 1.0

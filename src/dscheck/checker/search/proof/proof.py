@@ -21,12 +21,7 @@ from dscheck.common.options import (
     Option,
     require_positive,
 )
-from dscheck.common.report.tree import (
-    Block,
-    Figure,
-    Paragraph,
-    Preformatted,
-)
+from dscheck.common.report.tree import Block, Figure, Paragraph, Preformatted
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict

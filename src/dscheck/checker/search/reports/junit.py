@@ -7,9 +7,7 @@ from typing import TYPE_CHECKING
 
 from dscheck.checker.search.reports.sarif import make_relative
 from dscheck.common.report.junit import render_suite
-from dscheck.common.report.tree import (
-    Check,
-)
+from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:

@@ -12,10 +12,7 @@ from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.terminal import format_caption, format_step
 from dscheck.common.formatting import plural
 from dscheck.common.report import html
-from dscheck.common.report.tree import (
-    Paragraph,
-    Report,
-)
+from dscheck.common.report.tree import Paragraph, Report
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
