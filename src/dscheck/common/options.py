@@ -27,15 +27,17 @@ class Option(NamedTuple):
     section: str
     """The heading under which the help lists it."""
     kind: Literal["flag", "switch", "choice", "integer", "duration", "size", "folder", "text"]
-    """A flag is `--name`. A switch is `--name/--no-name`, and None if neither is given. A choice is one value
-    of the field's `Literal` type."""
+    """A flag is `--name`. A switch is `--name/--no-name`, and None if neither is given. A choice is one of
+    `choices`."""
     help: str
     flags: tuple[str, ...] = ()
     """All its spellings. By default it has one, the field's name."""
-    minimum: int = 1
+    choices: tuple[str, ...] = ()
+    """By default, the values of the field's `Literal` type."""
+    minimum: int | None = 1
     maximum: int | None = None
-    metavar: str = "NAME"
-    """The placeholder for a text in the help."""
+    metavar: str | None = None
+    """The placeholder for its value in the help. The default depends on the kind."""
     is_repeatable: bool = False
 
 

@@ -20,6 +20,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import enforce_limits
 from dscheck.common.mappings import MappingOptions, get_options
 from dscheck.common.option_names import format_option
+from dscheck.common.options import from_arguments
 from dscheck.common.spelling import suggest
 from dscheck.histories.normalize.folders import extract_archives, list_files
 from dscheck.histories.normalize.text import check_encoding
@@ -31,7 +32,7 @@ from dscheck.trace_validation.following.runs import follow_runs
 from dscheck.trace_validation.inputs.events import bind_mapping, find_mapping
 from dscheck.trace_validation.inputs.line_records import reads_field
 from dscheck.trace_validation.inputs.logs import FORMATS, Log, Source, explain_deep_records
-from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, Request
+from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, FollowOptions, Request
 from dscheck.trace_validation.semantics.invariants import (
     CHECKED_KINDS,
     SELECTABLE_KINDS,
@@ -123,7 +124,8 @@ def follow(
         from dscheck.trace_validation.story import find_story  # imported lazily: logs do not need it
 
         return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
-    _check_arguments(mapping, max_hidden, max_steps, until, order_by, each, separate=separate)
+    options = from_arguments(FollowOptions, locals())
+    _check_options(options)
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
     function, read_options = _select_mapping(model, mapping, read_options)
     with (
@@ -137,21 +139,18 @@ def follow(
         declared = MappingOptions() if is_saved else get_options(function) or MappingOptions()
         if hidden is None and declared.hidden:
             hidden = declared.hidden
-        request = Request(
+        request = from_arguments(
+            Request,
+            vars(options),
             sources=sources,
             read_options=read_options._replace(records=declared.records),
             mapping=function,
             properties=_select_properties(model, properties),
             hidden=_expand_hidden(model, hidden),
-            max_hidden=max_hidden,
             complete_sends=declared.complete_sends if complete_sends is None else complete_sends,
-            max_steps=max_steps,
             order_by="" if order_by == "none" else order_by,
             each=each or "",
-            until=until,
             keep_run=keep_run,
-            allow_vacuous=allow_vacuous,
-            strict=strict,
             progress=progress,
         )
         groups = _group_logs(logs, sources) if separate else None
@@ -173,24 +172,16 @@ def _select_mapping(
     return function, options._replace(reads_field=partial(reads_field, bind_mapping(function, model)))
 
 
-def _check_arguments(
-    mapping: object,
-    max_hidden: int,
-    max_steps: int,
-    until: int | None,
-    order_by: object,
-    each: object,
-    *,
-    separate: bool,
-) -> None:
-    if max_hidden < 0 or max_steps < 1 or (until is not None and until < 0):
+def _check_options(options: FollowOptions) -> None:
+    mapping, until, each = options.mapping, options.until, options.each
+    if options.max_hidden < 0 or options.max_steps < 1 or (until is not None and until < 0):
         raise DscheckError("max_hidden and until must not be negative, and max_steps must be positive")
     if not (mapping in (None, "none") or callable(mapping)):
         raise DscheckError(f"mapping={mapping!r} is not a function; pass the function itself")
-    for option, field in (("order_by", order_by), ("each", each)):
+    for option, field in (("order_by", options.order_by), ("each", each)):
         if field is not None and not (isinstance(field, str) and field):
             raise DscheckError(f"{format_option(option)} needs the name of a field, not {quote(field)}")
-    if until is not None and (each or separate):
+    if until is not None and (each or options.separate):
         option = format_option("each") if each else format_option("separate", "True")
         raise DscheckError(f"{format_option('until')} shows the states of one run; leave out {option}")
 

@@ -1,21 +1,125 @@
-"""The validated options of trace validation (`follow`)."""
+"""The options of trace validation (`follow`)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Annotated, Any, Final, Literal
 
+from dscheck.checker.search.request import PROPERTIES
+from dscheck.common.options import ALLOW_VACUOUS, DEPTH, MEMORY, STRICT, TIME, Option
 from dscheck.histories.sources.records import ReadOptions
-from dscheck.trace_validation.inputs.logs import Source
+from dscheck.trace_validation.inputs.logs import FORMATS, Source
 
 DEFAULT_MAX_HIDDEN: Final = 3
 DEFAULT_MAX_STEPS: Final = 100_000
 
 
 @dataclass(frozen=True, kw_only=True)
-class Request:
-    """The arguments of `follow`, and internal settings that differ between attempts to match the log."""
+class FollowOptions:
+    """The options of `follow`, as the user gave them."""
+
+    story: Annotated[
+        str | None,
+        Option(
+            "Checks",
+            "text",
+            "Search for a run with these steps instead of checking a log. Separate the steps with ';', or "
+            "with '...' to allow any steps in between.",
+            metavar="STEPS",
+        ),
+    ] = None
+    properties: Annotated[
+        Collection[str] | None,
+        PROPERTIES._replace(help="Check only this invariant along the log; repeatable."),
+    ] = None
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
+    strict: Annotated[bool, STRICT] = False
+    mapping: Annotated[
+        Callable[..., Any] | Literal["none"] | None,
+        Option(
+            "Logs",
+            "text",
+            "Python file with a @mapping function, which translates log records to model steps.",
+            metavar="FILE",
+        ),
+    ] = None
+    hidden: Annotated[
+        Collection[str] | None,
+        Option(
+            "Logs",
+            "text",
+            "A step that the log does not show; repeatable. 'receive' means all handlers.",
+            metavar="STEP",
+            is_repeatable=True,
+        ),
+    ] = None
+    max_hidden: Annotated[
+        int, Option("Logs", "integer", "Maximum number of hidden steps between two events.", minimum=0)
+    ] = DEFAULT_MAX_HIDDEN
+    complete_sends: Annotated[
+        bool | None, Option("Logs", "flag", "The log shows every message that is sent.")
+    ] = None
+    order_by: Annotated[
+        str | None,
+        Option(
+            "Logs",
+            "text",
+            "Sort the events of all logs by this time stamp. With 'none', the logs are one run in an "
+            "unknown order.",
+            metavar="FIELD",
+        ),
+    ] = None
+    each: Annotated[
+        str | None,
+        Option(
+            "Logs",
+            "text",
+            "Check the records with each value of this field as a separate run.",
+            metavar="FIELD",
+        ),
+    ] = None
+    separate: Annotated[
+        bool, Option("Logs", "flag", "Check each LOG, or each entry of one folder, as a separate run.")
+    ] = False
+    until: Annotated[
+        int | None,
+        Option(
+            "Logs",
+            "integer",
+            "Stop after this line of the log, and show the states that the model may be in.",
+            minimum=0,
+            metavar="LINE",
+        ),
+    ] = None
+    format: Annotated[
+        str | None,
+        Option(
+            "Logs",
+            "choice",
+            "Format of the logs.  [default: detected]",
+            flags=("--format", "--from"),
+            choices=FORMATS,
+        ),
+    ] = None
+    max_steps: Annotated[
+        int,
+        Option(
+            "Limits", "integer", "Stop as undecided after trying N steps without getting further in the log."
+        ),
+    ] = DEFAULT_MAX_STEPS
+    depth: Annotated[int | None, DEPTH._replace(help="Maximum length of a story's run.")] = None
+    time: Annotated[float | None, TIME] = None
+    memory: Annotated[int | None, MEMORY] = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Request(FollowOptions):
+    """One attempt to match a log.
+
+    The options that are declared again here have been resolved against the model and the mapping. The fields
+    from `time_field` on are internal, and differ between attempts.
+    """
 
     sources: Sequence[tuple[str, Source]]
     """The name and content of each log."""
@@ -24,13 +128,8 @@ class Request:
     properties: Sequence[str] = ()
     hidden: Sequence[str] | None = None
     """None if the user has not said which steps are hidden."""
-    max_hidden: int = DEFAULT_MAX_HIDDEN
     complete_sends: bool = False
-    max_steps: int = DEFAULT_MAX_STEPS
-    until: int | None = None
     keep_run: bool = False
-    allow_vacuous: bool = False
-    strict: bool = False
     progress: Callable[[Mapping[str, float]], None] | None = None
     order_by: str | None = None
     """The field by which the user wants the events sorted; "" for none, and None to look for one."""

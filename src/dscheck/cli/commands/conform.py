@@ -3,35 +3,27 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import dataclass
 from functools import partial
 from os.path import isfile
 from pathlib import Path
 from random import Random
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 import click
 
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import (
-    integer_parser,
-    parse_seconds,
-    strictness_options,
-)
-from dscheck.cli.options.models import (
-    ModelCommand,
-    get_model,
-    model_arguments,
-    pop_model_params,
-)
-from dscheck.cli.options.sections import option, stack
+from dscheck.cli.options.common import request_options
+from dscheck.cli.options.models import ModelCommand, get_model, model_arguments, pop_model_params
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import FORCE
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.signatures import may_be_own_output
 from dscheck.common.account import Account
+from dscheck.common.options import ALLOW_VACUOUS, STRICT, Option, from_arguments
 from dscheck.testing.model_based.accounting import list_possible_faults
 from dscheck.testing.model_based.check import Compare, check_conformance
-from dscheck.testing.model_based.cover import COVER_KINDS, CoverOptions
+from dscheck.testing.model_based.cover import CoverKind, CoverOptions
 from dscheck.testing.model_based.driver import Mismatch
 from dscheck.testing.model_based.export import RUN_FILE, export_runs
 from dscheck.testing.model_based.program_driver import ProgramDriver
@@ -39,47 +31,70 @@ from dscheck.testing.model_based.walker import FAULTS, Guard, ModelWalker
 
 _PROGRAM: Final = "dscheck.program"
 """The key in `Context.meta` of the words after `--`."""
-_run_option = partial(option, "Runs")
-_adapter_option = partial(option, "Adapter")
 _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page, with a sequence diagram of a failure.", HTML),
 )
-_RUN_OPTIONS = (
-    _run_option(
-        "--cover",
-        type=click.Choice(COVER_KINDS),
-        default="transitions",
-        show_default=True,
-        help="Take every action, every path through each method, or every transition.",
-    ),
-    _run_option(
-        "--budget",
-        type=integer_parser(minimum=1),
-        metavar="N",
-        default=20_000,
-        show_default=True,
-        help="Steps of all covering runs together. Beyond it, the covered share is reported.",
-    ),
-    _run_option("--depth", type=integer_parser(minimum=1), metavar="N", help="Maximum length of a run."),
-    _run_option(
-        "--walks",
-        type=integer_parser(minimum=0),
-        metavar="N",
-        default=100,
-        show_default=True,
-        help="Random runs of PROGRAM after the cover.",
-    ),
-    _run_option("--seed", type=integer_parser(), metavar="N", default=0, help="Seed of the random runs."),
-    _run_option(
-        "--fault",
-        "faults",
-        type=click.Choice(FAULTS),
-        metavar="NAME",
-        multiple=True,
-        help=f"Take this fault of the model as a step; repeatable. One of {', '.join(FAULTS)}.",
-    ),
-)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConformRequest:
+    """The options of `conform`."""
+
+    cover: Annotated[
+        CoverKind,
+        Option("Runs", "choice", "Take every action, every path through each method, or every transition."),
+    ] = "transitions"
+    budget: Annotated[
+        int,
+        Option(
+            "Runs",
+            "integer",
+            "Steps of all covering runs together. Beyond it, the covered share is reported.",
+        ),
+    ] = 20_000
+    depth: Annotated[int | None, Option("Runs", "integer", "Maximum length of a run.")] = None
+    walks: Annotated[int, Option("Runs", "integer", "Random runs of PROGRAM after the cover.", minimum=0)] = (
+        100
+    )
+    seed: Annotated[int, Option("Runs", "integer", "Seed of the random runs.", minimum=None)] = 0
+    faults: Annotated[
+        tuple[str, ...],
+        Option(
+            "Runs",
+            "choice",
+            f"Take this fault of the model as a step; repeatable. One of {', '.join(FAULTS)}.",
+            flags=("--fault",),
+            choices=FAULTS,
+            metavar="NAME",
+            is_repeatable=True,
+        ),
+    ] = ()
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS._replace(section="Runs")] = False
+    strict: Annotated[bool, STRICT._replace(section="Runs")] = False
+    allows: Annotated[
+        bool,
+        Option("Adapter", "flag", "After each step, ask PROGRAM which actions and messages it would accept."),
+    ] = False
+    allows_choices: Annotated[
+        bool, Option("Adapter", "flag", "Also ask it about the choices that the model refuses.")
+    ] = False
+    timeout: Annotated[float, Option("Adapter", "duration", "Time that PROGRAM has for each reply.")] = 30
+    itf: Annotated[
+        Path | None,
+        Option(
+            "Output",
+            "folder",
+            "Instead of testing a program, write each run to this folder in the Informal Trace Format.",
+        ),
+    ] = None
+
+    @property
+    def guards(self) -> list[Guard]:
+        """The kinds of guard that the program is asked about."""
+        if self.allows_choices:
+            return ["action", "receive", "choice"]
+        return ["action", "receive"] if self.allows else []
 
 
 class ConformCommand(ModelCommand):
@@ -96,32 +111,10 @@ class ConformCommand(ModelCommand):
 
 @click.command(cls=ConformCommand, no_args_is_help=True, context_settings={"allow_extra_args": True})
 @model_arguments("Runs")
-@stack(*_RUN_OPTIONS)
-@strictness_options("Runs")
-@_adapter_option(
-    "--allows", is_flag=True, help="After each step, ask PROGRAM which actions and messages it would accept."
-)
-@_adapter_option(
-    "--allows-choices", is_flag=True, help="Also ask it about the choices that the model refuses."
-)
-@_adapter_option(
-    "--timeout",
-    type=parse_seconds,
-    metavar="T",
-    default="30s",
-    show_default=True,
-    help="Time that PROGRAM has for each reply.",
-)
-@option(
-    "Output",
-    "--itf",
-    type=click.Path(file_okay=False, path_type=Path),
-    metavar="DIR",
-    help="Instead of testing a program, write each run to this folder in the Informal Trace Format.",
-)
+@request_options(ConformRequest, seed={"show_default": False})
 @_outputs
 @click.pass_context
-def conform(ctx: click.Context, /, itf: Path | None, faults: tuple[str, ...], **options: Any) -> None:
+def conform(ctx: click.Context, /, **options: Any) -> None:
     """Test a program with runs that cover MODEL (model-based testing).
 
     PROGRAM is an adapter in any language. It replies to each line of JSON on its standard input with one on
@@ -134,7 +127,8 @@ def conform(ctx: click.Context, /, itf: Path | None, faults: tuple[str, ...], **
 
     The exit code is 1 if it differs from the model or crashes; then a short run that shows it is printed.
     """
-    program = ctx.meta[_PROGRAM]
+    request = from_arguments(ConformRequest, options)
+    program, itf = ctx.meta[_PROGRAM], request.itf
     if ctx.args:
         raise click.UsageError(f"unexpected argument {ctx.args[0]!r}; write -- before the program")
     if not program and itf is None:
@@ -145,26 +139,20 @@ def conform(ctx: click.Context, /, itf: Path | None, faults: tuple[str, ...], **
         _check_folder(itf)
     model, params = get_model(ctx), pop_model_params(options)
     output_files = _outputs.pop_files(options, inputs=[Path(word) for word in program if isfile(word)])
-    cover = CoverOptions(kind=options["cover"], budget=options["budget"], depth=options["depth"])
-    strictness = Account(allow_vacuous=options["allow_vacuous"], strict=options["strict"])
+    cover = CoverOptions(kind=request.cover, budget=request.budget, depth=request.depth)
+    strictness = Account(allow_vacuous=request.allow_vacuous, strict=request.strict)
     with located_errors(model):
-        walker = ModelWalker(model(**params), faults)
+        walker = ModelWalker(model(**params), request.faults)
         _check_faults(walker)
         if itf is not None:
             result = export_runs(walker, cover, itf, strictness)
         else:
-            search = partial(_search_mismatch, count=options["walks"], random=Random(options["seed"]))
-            with closing(ProgramDriver(walker, program, options["timeout"], _list_guards(options))) as driver:
+            search = partial(_search_mismatch, count=request.walks, random=Random(request.seed))
+            with closing(ProgramDriver(walker, program, request.timeout, request.guards)) as driver:
                 result = check_conformance(walker, driver, cover, search, strictness)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)
-
-
-def _list_guards(options: dict[str, Any]) -> list[Guard]:
-    if options["allows_choices"]:
-        return ["action", "receive", "choice"]
-    return ["action", "receive"] if options["allows"] else []
 
 
 def _check_faults(walker: ModelWalker) -> None:

@@ -3,42 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
 
-from dscheck.checker.search.request import PROPERTIES
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import (
-    derive_option,
-    integer_parser,
-    strictness_options,
-    text_options,
-)
-from dscheck.cli.options.completion import complete_properties
+from dscheck.cli.options.common import text_options
 from dscheck.cli.options.models import (
     ModelCommand,
     get_model,
     instantiate_model,
     model_arguments,
+    model_request_options,
     pop_model_params,
 )
-from dscheck.cli.options.sections import option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import format_search_progress, progress_line, progress_option
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
-from dscheck.common.options import DEPTH, MEMORY, TIME
 from dscheck.trace_validation.follow import follow as follow_model
-from dscheck.trace_validation.inputs.logs import FORMATS
-from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS
+from dscheck.trace_validation.request import FollowOptions
 from dscheck.trace_validation.result import Validation
 
-_log_option = partial(option, "Logs")
 _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page with a sequence diagram of the last steps.", HTML),
@@ -47,83 +36,13 @@ _outputs = Outputs(
         "itf", "Write the whole run in the Informal Trace Format.", "dscheck.cli.commands.follow:render_itf"
     ),
 )
-_LOG_OPTIONS = (
-    _log_option(
-        "--mapping",
-        metavar="FILE",
-        help="Python file with a @mapping function, which translates log records to model steps.",
-    ),
-    _log_option(
-        "--hidden",
-        metavar="STEP",
-        multiple=True,
-        help="A step that the log does not show; repeatable. 'receive' means all handlers.",
-    ),
-    _log_option(
-        "--max-hidden",
-        type=integer_parser(minimum=0),
-        metavar="N",
-        default=DEFAULT_MAX_HIDDEN,
-        show_default=True,
-        help="Maximum number of hidden steps between two events.",
-    ),
-    _log_option(
-        "--complete-sends", is_flag=True, default=None, help="The log shows every message that is sent."
-    ),
-    _log_option(
-        "--order-by",
-        metavar="FIELD",
-        help="Sort the events of all logs by this time stamp. With 'none', the logs are one run in an "
-        "unknown order.",
-    ),
-    _log_option(
-        "--each", metavar="FIELD", help="Check the records with each value of this field as a separate run."
-    ),
-    _log_option(
-        "--separate", is_flag=True, help="Check each LOG, or each entry of one folder, as a separate run."
-    ),
-    _log_option(
-        "--until",
-        type=integer_parser(minimum=0),
-        metavar="LINE",
-        help="Stop after this line of the log, and show the states that the model may be in.",
-    ),
-    _log_option(
-        "--format", "--from", type=click.Choice(FORMATS), help="Format of the logs.  [default: detected]"
-    ),
-    text_options("Logs"),
-)
 
 
 @click.command(cls=ModelCommand, no_args_is_help=True)
 @model_arguments("Checks")
 @click.argument("logs", metavar="[LOG]...", nargs=-1, type=click.Path(path_type=Path))
-@option(
-    "Checks",
-    "--story",
-    metavar="STEPS",
-    help="Search for a run with these steps instead of checking a log. Separate the steps with ';', or "
-    "with '...' to allow any steps in between.",
-)
-@derive_option(
-    "properties",
-    PROPERTIES._replace(help="Check only this invariant along the log; repeatable."),
-    shell_complete=complete_properties,
-)
-@strictness_options("Checks")
-@stack(*_LOG_OPTIONS)
-@option(
-    "Limits",
-    "--max-steps",
-    type=integer_parser(minimum=1),
-    metavar="N",
-    default=DEFAULT_MAX_STEPS,
-    show_default=True,
-    help="Stop as undecided after trying N steps without getting further in the log.",
-)
-@derive_option("depth", DEPTH._replace(help="Maximum length of a story's run."))
-@derive_option("time", TIME)
-@derive_option("memory", MEMORY)
+@model_request_options(FollowOptions)
+@text_options("Logs")
 @_outputs
 @progress_option
 @click.pass_context

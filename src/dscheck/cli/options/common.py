@@ -11,11 +11,7 @@ from typing import Annotated, Any, Final, get_args, get_origin, get_type_hints
 import click
 
 from dscheck.cli.options.sections import Decorator, option, stack
-from dscheck.common.options import (
-    ALLOW_VACUOUS,
-    STRICT,
-    Option,
-)
+from dscheck.common.options import ALLOW_VACUOUS, STRICT, Option
 
 _MAX_INTEGER: Final = 2**63 - 1
 """The largest number that the engine accepts."""
@@ -48,31 +44,34 @@ def derive_option(
     """Return a decorator that adds the click option for a declaration. Only a choice needs `value_type`."""
     flag = name.replace("_", "-")
     flags = declaration.flags or (f"--{flag}",)
+    derived: dict[str, Any] = {"default": default, "help": declaration.help}
     match declaration.kind:
         case "flag":
-            attributes.update(is_flag=True)
-            default = False
+            derived.update(is_flag=True)
         case "switch":
             flags = (f"--{flag}/--no-{flag}",)
-            default = None
+            derived.update(default=None)
         case "choice":
-            attributes.update(type=click.Choice(get_args(value_type)), show_default=True)
+            derived.update(type=click.Choice(declaration.choices or get_args(value_type)), show_default=True)
         case "integer":
             parser = integer_parser(declaration.minimum, declaration.maximum)
-            attributes.update(type=parser, metavar="N", show_default=True)
+            derived.update(type=parser, metavar="N", show_default=True)
         case "duration":
-            attributes.update(type=parse_seconds, metavar="T", show_default=True)
-            default = None if default is None else f"{default:g}s"
+            derived.update(type=parse_seconds, metavar="T", show_default=True)
+            derived.update(default=None if default is None else f"{default:g}s")
         case "size":
-            attributes.update(type=parse_size, metavar="B")
+            derived.update(type=parse_size, metavar="B")
         case "folder":
-            attributes.update(type=click.Path(file_okay=False, path_type=Path), metavar="DIR")
+            derived.update(type=click.Path(file_okay=False, path_type=Path), metavar="DIR")
         case "text":
-            attributes.update(metavar=declaration.metavar, multiple=declaration.is_repeatable)
-            default = () if declaration.is_repeatable else default
+            derived.update(metavar="NAME")
+    if declaration.metavar:
+        derived.update(metavar=declaration.metavar)
+    if declaration.is_repeatable:
+        derived.update(multiple=True, default=())
     if name in ("strict", "allow_vacuous"):
-        attributes.update(callback=_refuse_opposite_flags)
-    return option(declaration.section, name, *flags, default=default, help=declaration.help, **attributes)
+        derived.update(callback=_refuse_opposite_flags)
+    return option(declaration.section, name, *flags, **derived | attributes)
 
 
 def _refuse_opposite_flags(ctx: click.Context, _: click.Parameter, is_set: bool) -> bool:
@@ -85,8 +84,8 @@ def _refuse_opposite_flags(ctx: click.Context, _: click.Parameter, is_set: bool)
 def strictness_options(section: str) -> Decorator:
     """Return a decorator that adds `--allow-vacuous` and its opposite, `--strict`."""
     return stack(
-        derive_option("allow_vacuous", ALLOW_VACUOUS._replace(section=section)),
-        derive_option("strict", STRICT._replace(section=section)),
+        derive_option("allow_vacuous", ALLOW_VACUOUS._replace(section=section), default=False),
+        derive_option("strict", STRICT._replace(section=section), default=False),
     )
 
 
