@@ -182,7 +182,7 @@ def _is_stray_global(
     return mark_of(namespace.get(node.name)) is not None and not is_for_another
 
 
-def _is_in_a_model(source: SourceFile, node: ast.FunctionDef, root: type) -> bool:
+def _is_in_a_model(source: SourceFile, node: ast.FunctionDef, root: type[object]) -> bool:
     """Return whether any model has the function, as after `setattr` in another file."""
     classes = {base for model in with_subclasses([root]) for base in model.__mro__}
     codes = (function.__code__ for cls in classes for function in list_functions(cls))
