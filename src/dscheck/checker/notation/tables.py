@@ -204,7 +204,8 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
         return iter(self._owner.layout.keys(self._owner, self._variable))
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(list(self))
+        keys: list[Hashable] = list(self)
+        return reversed(keys)
 
     def keys(self) -> KeysView[Any]:
         return _Keys(self)
