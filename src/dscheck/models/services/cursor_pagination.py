@@ -64,7 +64,7 @@ class CursorPagination(Model):
             self.done = True
 
     def remaining_rows(self) -> list[Row]:
-        """Return the rows after the cursor. A set variable iterates in sorted order."""
+        """Return the rows after the cursor. The set iterates in the order of its domain, which is sorted."""
         return [row for row in self.present if self.cursor is None or row > self.cursor]
 
     # -- properties
