@@ -73,6 +73,9 @@ def _matches_text(actual: Any, text: str) -> bool:
         return bool(actual == (float(text) if type(actual) is float else Decimal(text)))
     if actual is None or type(actual) is bool:
         return text.lower() in (str(actual).lower(), json.dumps(actual))
+    name, parenthesis, fields = text.partition("(")
+    if parenthesis and name in list_class_names(type(actual)):  # it may be the former name
+        text = f"{type(actual).__name__}({fields}"
     return text == format_value(actual)
 
 

@@ -1,0 +1,205 @@
+"""The former names of the catalogue's mutants, properties, actions, messages and helpers keep working."""
+
+from __future__ import annotations
+
+import json
+import pickle
+from pathlib import Path
+
+import pytest
+
+from command import dscheck
+from compatibility import catalogue_counterexamples as counterexamples
+from dscheck import Verdict, always, explore, follow, models, mutant, retrace, var
+from dscheck._compat.catalogue import read_table
+from dscheck.checker.catalogue import model_class
+from dscheck.models.consensus.raft import Raft, Server
+from dscheck.models.messaging.webhook_delivery import BelievesTheLastToCome, NoVersionCheck, WebhookDelivery
+from dscheck.testing import conforms
+
+RELEASE = Path(__file__).with_name("releases") / "f25ede26"
+STATES = 514
+
+
+def list_checked(result):
+    return [str(checked.name) for checked in result.properties]
+
+
+@pytest.mark.sampled(8)
+@pytest.mark.parametrize("name", read_table())
+def test_each_former_name_is_an_alias_of_the_current_one(name):
+    module = models.module(name)
+    owners = [module, *(value for value in vars(module).values() if isinstance(value, type))]
+    for former, current in read_table()[name].items():
+        having = [vars(owner) for owner in owners if former in vars(owner)]
+        assert any(members[former] is members.get(current) for members in having), former
+
+
+def test_a_mutant_is_found_by_its_former_name():
+    assert BelievesTheLastToCome is NoVersionCheck
+    assert model_class("BelievesTheLastToCome") is NoVersionCheck
+    assert model_class("webhook_delivery:believes-the-last-to-come") is NoVersionCheck
+    assert dscheck("explore", "webhook_delivery", "--mutant", "BelievesTheLastToCome").exit_code == 1
+
+
+def test_a_property_is_selected_and_compared_by_its_former_name():
+    result = explore("webhook_delivery:GivesUp", properties=["in_step"])
+    assert list_checked(result) == ["converges"]
+    assert result.finding.name == "in_step"
+    assert pickle.loads(pickle.dumps(result.finding.name)) == "in_step"
+    assert result.finding.name != "never_goes_back"
+    assert model_class("webhook_delivery:GivesUp").breaks == "in_step"
+    assert dscheck("explore", "webhook_delivery:GivesUp", "--property", "in_step").exit_code == 1
+
+
+def test_a_users_mutant_may_break_a_former_name():
+    class Base(WebhookDelivery):
+        pass
+
+    @mutant(of=Base, breaks="in_step")
+    class IgnoresEvents(Base):
+        def is_news(self, e, version):
+            return False
+
+    assert explore(IgnoresEvents).finding.name == IgnoresEvents.breaks == "converges"
+
+
+@pytest.mark.parametrize("name", ["is_news", "is_newer"])
+@pytest.mark.parametrize("place", ["subclass", "mixin", "patched subclass", "patched catalogue"])
+def test_an_override_is_called_under_either_name(name, place, monkeypatch):
+    def accept(self, e, version):
+        return True
+
+    mixin = type("Mixin", (), {name: accept} if place == "mixin" else {})
+    cls = type("Mine", (mixin, WebhookDelivery), {name: accept} if place == "subclass" else {})
+    if place.startswith("patched"):
+        monkeypatch.setattr(cls if place == "patched subclass" else WebhookDelivery, name, accept)
+    assert explore(cls).verdict is Verdict.VIOLATED
+    if place.startswith("patched"):
+        monkeypatch.undo()
+        assert explore(cls).states == STATES
+
+
+def test_an_override_of_a_nodes_helper_is_called():
+    class Rejecting(Server):
+        def fits(self, *arguments):
+            return "overridden"
+
+    assert Rejecting.log_matches(None) == "overridden"
+
+
+def test_an_overridden_action_is_one_action_with_the_users_name():
+    class Mine(WebhookDelivery):
+        def tell(self, s, version):
+            super().tell(s, version)
+
+    assert [method.name for method in Mine().declared("action")][:2] == ["change", "tell"]
+    assert explore(Mine).transitions == explore(WebhookDelivery).transitions
+
+
+def test_a_property_is_removed_by_its_former_name():
+    class Mine(model_class("webhook_delivery:GivesUp")):
+        in_step = None
+
+    assert explore(Mine).verdict is Verdict.HOLDS
+
+
+class OwnVariable(WebhookDelivery):
+    is_newer: bool = var(False)
+
+
+class OwnAttribute(WebhookDelivery):
+    def setup(self):
+        super().setup()
+        self.is_newer = "mine"
+
+
+class OwnHelper(WebhookDelivery):
+    def is_newer(self, version):
+        return "mine"
+
+    @always
+    def sees_its_own(self):
+        return self.is_newer(1) == "mine"
+
+
+class OwnHelperOfTheSameSignature(WebhookDelivery):
+    def is_newer(self, e, version):
+        return True
+
+    def is_news(self, e, version):
+        return self.is_newer(e, version) and super().is_news(e, version)
+
+
+class OwnProperty(WebhookDelivery):
+    @always
+    def converges(self):
+        return True
+
+
+@pytest.mark.parametrize(
+    "cls", [OwnVariable, OwnAttribute, OwnHelper, OwnHelperOfTheSameSignature, OwnProperty]
+)
+def test_a_new_name_does_not_capture_a_users_member(cls):
+    result = explore(cls)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, STATES)
+
+
+def test_a_users_property_does_not_replace_a_renamed_one():
+    assert {"converges", "in_step"} <= set(list_checked(explore(OwnProperty)))
+
+
+def test_logs_stories_and_regression_tests_may_use_former_names():
+    log = [{"action": "change"}, {"action": "tell", "args": ["service1", 1]}]
+    assert follow(WebhookDelivery, log).verdict is Verdict.HOLDS
+    assert follow(WebhookDelivery, log[1:]).verdict is Verdict.VIOLATED
+    assert dscheck("follow", "webhook_delivery", "--story", "change; tell(service1, 1)").exit_code == 0
+    retraced = retrace(WebhookDelivery(), "change(service1)", "tell(service1, 1)", breaks="never_goes_back")
+    assert retraced.obstacle is None
+
+
+def test_a_log_may_name_a_message_by_its_former_class():
+    hidden = [method.name for method in Raft().declared("action")] + ["on_request_vote", "on_vote"]
+    log = [{"action": "on_append", "node": "s2", "message": {"type": "Append", "term": 1}}]
+    assert follow(Raft(nodes=2), log, hidden=hidden, max_hidden=6).verdict is Verdict.HOLDS
+
+
+@pytest.mark.sampled(120)
+@pytest.mark.parametrize("name", counterexamples.list_names(RELEASE))
+def test_a_saved_counterexample_is_followed_to_its_end(name, tmp_path):
+    saved = counterexamples.read(RELEASE, name)
+    file = tmp_path / "saved.json"
+    file.write_text(json.dumps(saved))
+    result = follow(model_class(name), file, properties=[], allow_vacuous=True)
+    assert result.verdict is Verdict.HOLDS, str(result)
+
+
+def test_a_checkpoint_with_former_names_resumes(tmp_path):
+    options = {"properties": ["in_step"], "checkpoint": tmp_path}
+    assert explore(NoVersionCheck, states=50, **options).stop == "states"
+    file = tmp_path / "search.json"
+    manifest = json.loads(file.read_text())
+    manifest["search"] |= {"model": "BelievesTheLastToCome", "properties": ["in_step"]}
+    file.write_text(json.dumps(manifest))
+    assert explore(NoVersionCheck, **options).states == explore(NoVersionCheck, properties=["in_step"]).states
+
+
+def test_an_adapter_may_have_methods_with_former_names():
+    sent = []
+
+    class Adapter:
+        version = 0
+
+        def change(self, service):
+            self.version += 1
+
+        def tell(self, service, version):
+            sent.append(version)
+
+        def state(self):
+            return {"service1.version": self.version}
+
+        work = on_changed = on_received = lambda *arguments: None
+
+    conforms(WebhookDelivery(), Adapter)
+    assert set(sent) == {1, 2}
