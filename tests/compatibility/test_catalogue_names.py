@@ -47,7 +47,7 @@ def test_a_property_is_selected_and_compared_by_its_former_name():
     assert list_checked(result) == ["converges"]
     assert result.finding.name == "in_step"
     assert pickle.loads(pickle.dumps(result.finding.name)) == "in_step"
-    assert result.finding.name != "never_goes_back"
+    assert result.finding.name != "nothing_invented"
     assert model_class("webhook_delivery:GivesUp").breaks == "in_step"
     assert dscheck("explore", "webhook_delivery:GivesUp", "--property", "in_step").exit_code == 1
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
+import click
 import pytest
 from dscheck.checker.consistency.judgement import Judgement
 
@@ -52,7 +54,8 @@ def resolve_former_name(entry: str) -> str:
     """Return an entry of the catalogue's list with the name that the command line resolves it to."""
     match entry.split():
         case [reference, "mutants:", name]:
-            return f"{reference} mutants: {mutant_of(load(reference), name).__name__}"
+            with suppress(click.BadParameter):
+                return f"{reference} mutants: {mutant_of(load(reference), name).__name__}"
         case [reference, "actions:" | "properties:" as kind, name]:
             return f"{reference} {kind} {translate_name(load(reference), name)}"
     return entry

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dis import get_instructions
 from functools import partialmethod
 from inspect import isfunction, signature
+from itertools import pairwise
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -127,10 +129,19 @@ def is_unrelated(cls: type, name: str) -> bool:
     if not own_mark and isfunction(original) and not _takes_same_arguments(own, original):
         return True
     # It could be an override, unless the subclass was written before the rename.
+    of_self = {attribute for _, member in members for attribute in _iter_attributes_of_self(member)}
     return any(
-        former in used or any(defines(base, former) for base in cls.__mro__)
+        former in of_self or any(defines(base, former) for base in cls.__mro__)
         for former in list_renamed_methods(cls)
     )
+
+
+def _iter_attributes_of_self(member: object) -> Iterator[str]:
+    """Yield each name that a method's own body reads as `self.name`."""
+    if code := _find_code(member):
+        for first, second in pairwise(get_instructions(code)):
+            if first.argval == "self" and second.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+                yield second.argval
 
 
 def _takes_same_arguments(own: FunctionType, original: FunctionType) -> bool:

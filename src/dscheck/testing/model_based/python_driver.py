@@ -43,13 +43,20 @@ class PythonDriver(Driver):
             self._former_names = {
                 current: former
                 for former, current in map_method_names(type(model)).items()
-                if callable(getattr(self._adapter, former, None))
+                if self._prefers_former_name(former, current)
             }
             """The renamed steps of a catalogue model that the adapter has under their former names."""
             self._validate(model)
             self.guards = [guard for guard, method in _ALLOWS.items() if guard and self._has_hook(method)]
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
+
+    def _prefers_former_name(self, former: str, current: str) -> bool:
+        """A method that the adapter defines comes before one that its `__getattr__` supplies."""
+        adapter = self._adapter._adapter
+        if getattr_static(adapter, current, None) and not getattr_static(adapter, former, None):
+            return False
+        return callable(getattr(adapter, former, None))
 
     def _name_in_adapter(self, step: str) -> str:
         return self._former_names.get(step, step)
