@@ -14,6 +14,7 @@ _NAMES = "__dscheck_names__"
 
 def capture_local_names(cls: type) -> None:
     """Save the local names visible at the definition of `cls`, which are lost when its function returns."""
+    # Find the frame that executes the `class` statement.
     frame: FrameType | None = sys._getframe(1)
     while frame and (
         frame.f_globals.get("__name__") != cls.__module__ or frame.f_code.co_name == "__init_subclass__"

@@ -1,6 +1,7 @@
-"""`copy` and `deepcopy` of a node in a step or property: an object that keeps the values of its variables.
+"""Snapshots of nodes, which `copy` and `deepcopy` return in a step or property.
 
-A copy is still a name of its node: it equals the node, and stands for it where it is stored or sent.
+A snapshot keeps the values that the node's variables had. It compares equal to the node. A state can only
+refer to the node itself, so a snapshot that is stored in a variable or a message is replaced by its node.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ def copy_node(node: Any, variables: Mapping[str, object], *, is_deep: bool) -> A
 def _is_requested_by_model() -> bool:
     """Return whether the model's own code copies a node, or a list, tuple or dict of nodes.
 
-    Elsewhere, as in a record or a key, a node is only a name.
+    A node anywhere else, as in a record or a dict key, serves as an identifier and is not copied.
     """
     # Find the outermost call in the module `copy`. Its first argument is the whole object to copy.
     frame = sys._getframe(3)

@@ -113,8 +113,12 @@ class Bindings:
 
     def commit(self) -> None:
         """Write all assignments to the state. All are read before any is written, since they may be swaps."""
-        if not (self._current and (rebound := self._rebound())):
+        if not self._current:
             return
+        rebound = self._rebound()
+        if not rebound:
+            return
+        # Assigning a table also rebinds each of its entries.
         parts = [target.variable.parts(target.owner, held) for target, held in rebound]
         self._current |= dict(chain.from_iterable(parts))
         self._reject_aliasing()

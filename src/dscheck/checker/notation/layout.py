@@ -51,7 +51,8 @@ class Layout:
         self.lock = RLock()
         """Held while a method runs: a `PlainState` is visible to all threads."""
         self._present = frozenset(nodes)
-        self._places: dict[tuple[Hashable, ...], Place] = {}
+        # Three indexes of the places, which differ in how they compare a table's key or a set's element.
+        self._places: dict[tuple[Hashable, ...], Place] = {}  # keyed by `values.key`, so 1 is not True
         self._equal: dict[tuple[Hashable, ...], Place] = {}  # keyed by Python's `==`
         self._identical: dict[tuple[int, str, int], Place] = {}  # keyed by ids, which are cheap to hash
         self._collections: dict[Place, Collection] = {}
@@ -100,7 +101,8 @@ class Layout:
         equal = self._equal.get((collection, element))
         if equal is None:
             return self._add_member(collection, element)
-        if collection.universe is None:  # a built-in set keeps the first one, which depends on the state
+        if collection.universe is None:
+            # Of 1 and True, a built-in set keeps the one added first. A state does not record that order.
             raise ModelError(
                 f"{collection}: {values.format_value(element)} equals {values.format_value(equal.key)} in "
                 "Python, but has another type; put only one type into the set"
@@ -174,8 +176,10 @@ class Layout:
             return self._add_places(self._add(owner, name), variable, arguments)
         self._keys[owner, name] = self._table_keys(owner, name)
         entry_arguments = get_args(arguments[1]) if len(arguments) > 1 else ()
-        entries = [(self._add(owner, name, key), variable.entry(key)) for key in self._keys[owner, name]]
-        return [place for entry in entries for place in self._add_places(*entry, entry_arguments)]
+        places: list[Place] = []
+        for key in self._keys[owner, name]:
+            places += self._add_places(self._add(owner, name, key), variable.entry(key), entry_arguments)
+        return places
 
     def _add_places(self, place: Place, variable: Variable, arguments: Sequence[Any]) -> Sequence[Place]:
         """Return the place of a variable or entry; for a set, add and return those of its members."""
@@ -203,6 +207,7 @@ class Layout:
         return place
 
     def _table_keys(self, owner: Model | Node, name: str) -> tuple[Any, ...]:
+        """Return the keys that the annotation or the initial dict gives. If both do, they must agree."""
         arguments = self._type_arguments(owner, name)
         declared_keys = tuple(getattr(type(owner), name).declared)
         list_keys = universe if declared_keys else enumerate_range
@@ -227,10 +232,11 @@ class Layout:
     def _type_arguments(self, owner: Model | Node, name: str) -> tuple[Any, ...]:
         """Return the type arguments of a variable's annotation."""
         cls = type(owner)
-        annotation = annotation_of(cls, name)
-        return (
-            get_args(resolve(*annotation, f"{cls.__name__}.{name}", type(self.model))) if annotation else ()
-        )
+        found = annotation_of(cls, name)
+        if found is None:
+            return ()
+        annotation, declaring_class = found
+        return get_args(resolve(annotation, declaring_class, f"{cls.__name__}.{name}", type(self.model)))
 
     # -- missing places
 

@@ -1,4 +1,7 @@
-"""Marked functions that would not be part of the model: replaced, hidden, or outside of the class.
+"""Finds functions that have a mark, such as `@action` or `@always`, but would be silently ignored.
+
+That happens if a later definition has the same name, if another decorator hides the mark, or if the function
+is outside of the model's class.
 
 Where the function may have been left out on purpose, the result is a warning instead of an error.
 """
@@ -115,6 +118,7 @@ def _find_outside(classes: list[type], root: type) -> Iterator[LostMark]:
 def _find_in_file(
     source: SourceFile, namespace: dict[str, Any], classes: list[type], root: type
 ) -> Iterator[LostMark]:
+    """Yield the unused marked functions that are nested in a method, follow a class, or stand alone."""
     for node, scope in source.definitions.items():
         if isinstance(node, ast.ClassDef) or isinstance(scope, ast.ClassDef):
             continue
@@ -122,7 +126,7 @@ def _find_in_file(
         if not kind or node.name in iter_used_names(scope, attributes=False):
             continue
         own = {source.find_class(cls): cls for cls in classes if source.name in list_files(cls)}
-        own.pop(None, None)
+        own.pop(None, None)  # a class whose definition was not found
         subject = f"{node.name} ({format_line(source.name, first_line(node))}) is marked @{kind}"
         is_plain = len(node.decorator_list) == 1  # another decorator may register it
         previous = _find_previous_class(node, scope)
@@ -150,7 +154,7 @@ def _is_misindented(node: ast.FunctionDef, source: SourceFile, model: type) -> b
 
 
 def _has_shared_marks(source: SourceFile, namespace: dict[str, Any]) -> bool:
-    """Return whether a module uses one of its marked functions, so that it may offer the others too."""
+    """Return whether a module refers to a marked global. If so, its other ones may be for importers."""
     return any(mark_of(namespace.get(name)) for name in iter_used_names(source.tree, attributes=False))
 
 

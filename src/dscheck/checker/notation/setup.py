@@ -47,8 +47,11 @@ def set_up(model: Model) -> None:
         shared = attributes
         start = InitialState(run.changes(), tuple(run.sent))
         changed = frozenset((place, values.key(value)) for place, value in start.values.items())
-        if starts.setdefault((changed, values.key(start.sent)), start) is not start:
+        identity = (changed, values.key(start.sent))
+        if identity in starts:
             layout.repeated_starts.append(start)
+        else:
+            starts[identity] = start
     layout.starts = list(starts.values())
     vars(model)["_setup_run"] = None
     for owner in (model, *layout.nodes):

@@ -141,6 +141,7 @@ class ObjectVariable(Variable, ABC):
             return self.make_tracked(owner, key)
         if run.cached:
             reject_cached_caller(run.cached, self._target(owner, key))
+        # The plain tuple equals the variable's `Target`, and is faster to build.
         if key is None and (held := run.bindings.find((owner, self, None, None))) is not None:
             return held
         return run.bindings.get(self._target(owner, key), lambda: self.make_tracked(owner, key))
