@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Sequence
 
 
 def format_duration(seconds: float) -> str:
@@ -32,6 +33,17 @@ def join_with_and(texts: Iterable[str]) -> str:
     """Return `a`, `a and b` or `a, b and c`; `nothing` for no items."""
     *leading, last = list(texts) or ["nothing"]
     return f"{', '.join(leading)} and {last}" if leading else last
+
+
+def join_first(texts: Sequence[str], limit: int = 3) -> str:
+    """Join at most `limit` texts, and count the others: `a, b, c and 2 more`."""
+    listed = ", ".join(texts[:limit])
+    return f"{listed} and {len(texts) - limit:,} more" if len(texts) > limit else listed
+
+
+def to_snake_case(name: str) -> str:
+    """Convert `RequestVote` to `request_vote`."""
+    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
 
 
 def shorten(text: str, width: int) -> str:

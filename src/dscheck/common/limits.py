@@ -12,7 +12,7 @@ import math
 import signal
 import time
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from threading import Event, Thread, current_thread, main_thread
@@ -21,9 +21,17 @@ from typing import Final
 from dscheck._engine import address_space_left, has_room, limit_memory, resident_bytes
 from dscheck.common.errors import DscheckError
 
+Progress = Callable[[Mapping[str, float]], None]
+"""A function that a running check calls with its counters."""
+STOP_REASONS: Final = {
+    "depth": "the depth limit was reached",
+    "time": "the time limit was reached",
+    "memory": "the memory limit was reached",
+    "interrupted": "it was interrupted",
+}
+"""How a report says why a check stopped early."""
 _SIGNAL: Final = getattr(signal, "SIGXCPU", None)
 """The watchdog's signal; None on systems that lack it."""
-_REASONS: Final = {"time": "the time limit was reached", "memory": "the memory limit was reached"}
 _GRACE_SECONDS: Final = 1.0
 """Time past the limit in which a check may still stop by itself."""
 _GRACE_MEMORY_FACTOR: Final = 1.05
@@ -50,7 +58,7 @@ class LimitReached(KeyboardInterrupt):
     """The signal that `preserve_interrupts` sends again if this exception is discarded."""
 
     def __init__(self, limit: str) -> None:
-        super().__init__(_REASONS[limit])
+        super().__init__(STOP_REASONS[limit])
         self.limit = limit
         """`time` or `memory`."""
 
@@ -96,7 +104,7 @@ class Budget:
     def exhausted_reason(self) -> str:
         """Why no more work may start, for a message; empty if it may."""
         limit = (self.watchdog and self.watchdog.reached) or ("time" if self.is_expired else "")
-        return _REASONS[limit] if limit else ""
+        return STOP_REASONS[limit] if limit else ""
 
     def resolve_stop(self, stop: str) -> str:
         """Replace the stop reason `interrupted` with `time` or `memory` if the watchdog caused it."""

@@ -42,7 +42,7 @@ from dscheck.consistency.levels import (
     resolve,
 )
 from dscheck.consistency.linearizability import check as linearizability
-from dscheck.consistency.linearizability.explanations import add_initial_value_advice
+from dscheck.consistency.linearizability.explanations import REGISTERS, add_initial_value_advice
 from dscheck.consistency.replication import availability
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions.registers import check as sessions
@@ -51,8 +51,6 @@ from dscheck.consistency.unknown_initial import search as unknown_initial
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 
-_REGISTERS: Final = ("register", "cas-register", "kv")
-"""The data types to which session guarantees and staleness apply."""
 _LEVELS_OF_FINAL_READS: Final = {
     "counter": "convergent",
     **dict.fromkeys(deliveries.DATATYPES, "at-least-once"),
@@ -82,7 +80,7 @@ class HistoryChecks:
     def implications(self) -> Implications:
         """The implications between levels that are valid for this data type."""
         is_built_in = not is_own(self._state.decisions.specification)
-        is_simple = self.history.micro is None and self.datatype in _REGISTERS
+        is_simple = self.history.micro is None and self.datatype in REGISTERS
         return REGISTER_IMPLICATIONS if is_built_in and is_simple else IMPLICATIONS
 
     def choose_default_level(self) -> tuple[str, Family]:
@@ -122,7 +120,7 @@ class HistoryChecks:
         results = self._check_or_abort(family, [level])
         if results[0].verdict is Verdict.VIOLATED and self.datatype in deliveries.DATATYPES:
             return results + self._check_or_abort(Family.DELIVERIES, deliveries.list_levels(self.datatype))
-        if results[0].verdict is Verdict.HOLDS or self.datatype not in _REGISTERS:
+        if results[0].verdict is Verdict.HOLDS or self.datatype not in REGISTERS:
             return results
         try:
             return results + self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)

@@ -11,10 +11,11 @@ from typing import Any, Final
 
 from dscheck._compat import aliases
 from dscheck.common.account import Account
+from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
 
-TIME_LIMIT_REASON: Final = "the time limit was reached"
-INTERRUPT_REASON: Final = "it was interrupted"
+TIME_LIMIT_REASON: Final = STOP_REASONS["time"]
+INTERRUPT_REASON: Final = STOP_REASONS["interrupted"]
 TRUNCATED_REASON: Final = "the rest of the history is missing"
 MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
 ABORT_EXCEPTIONS: Final = (KeyboardInterrupt, MemoryError)
@@ -185,9 +186,7 @@ def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> Level
 
 def describe_abort(error: KeyboardInterrupt | MemoryError) -> str:
     """Return why a check was aborted: a limit, which its exception names, or Ctrl-C."""
-    return (
-        "the memory limit was reached" if isinstance(error, MemoryError) else str(error) or INTERRUPT_REASON
-    )
+    return STOP_REASONS["memory"] if isinstance(error, MemoryError) else str(error) or INTERRUPT_REASON
 
 
 def append_doubts(covered: str, doubts: Iterable[str]) -> str:

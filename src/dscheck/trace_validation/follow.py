@@ -17,7 +17,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import DscheckError
-from dscheck.common.limits import enforce_limits
+from dscheck.common.limits import Progress, enforce_limits
 from dscheck.common.mappings import MappingOptions, get_options
 from dscheck.common.option_names import format_option
 from dscheck.common.options import from_arguments
@@ -73,7 +73,7 @@ def follow(
     strict: bool = False,
     time: float | None = None,
     memory: int | None = None,
-    progress: Callable[[Mapping[str, float]], None] | None = None,
+    progress: Progress | None = None,
 ) -> Validation:
     """Check that a log is a run of a model, or find a shortest run with the steps of a story.
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Any, Final, Literal
 
 from dscheck.checker.search.request import PROPERTIES
+from dscheck.common.limits import Progress
 from dscheck.common.options import ALLOW_VACUOUS, DEPTH, MEMORY, STRICT, TIME, Option
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.trace_validation.inputs.logs import FORMATS, Source
@@ -130,7 +131,7 @@ class Request(FollowOptions):
     """None if the user has not said which steps are hidden."""
     complete_sends: bool = False
     keep_run: bool = False
-    progress: Callable[[Mapping[str, float]], None] | None = None
+    progress: Progress | None = None
     order_by: str | None = None
     """The field by which the user wants the events sorted; "" for none, and None to look for one."""
     each: str = ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import fields, replace
 from enum import Enum
 from functools import partial
@@ -29,7 +29,7 @@ from dscheck.checker.traces.trace import Step
 from dscheck.common.account import Account, Exercise, Guess
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.formatting import plural
-from dscheck.common.limits import Budget, LimitReached, enforce_limits
+from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Progress, enforce_limits
 from dscheck.common.resources import default_memory, default_workers
 from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
@@ -60,13 +60,6 @@ _MESSAGE: Final = re.compile(r"\w++(?:\s*+\(\w++\))?\s++(\w++)\((.*)")
 _FIELD: Final = re.compile(r"(?<!\w)(\w++)\s*+=")
 _CONSTANTS: Final = ("True", "False", "None", "inf", "nan")
 _POSITION: Final = "story_position"
-_STOPS: Final = {
-    "depth": "the depth limit was reached",
-    "time": "the time limit was reached",
-    "memory": "the memory limit was reached",
-    "interrupted": "it was interrupted",
-}
-Progress = Callable[[Mapping[str, float]], None]
 
 
 class StoryStep(NamedTuple):
@@ -198,7 +191,9 @@ def find_story(
             result = _decide(result, model, story, partial(_search, model, depth, budget, progress), budget)
         except KeyboardInterrupt as interrupt:
             stop = interrupt.limit if isinstance(interrupt, LimitReached) else "interrupted"
-            result = replace(result, headline=f"The story is undecided in {model}", reasons=(_STOPS[stop],))
+            result = replace(
+                result, headline=f"The story is undecided in {model}", reasons=(STOP_REASONS[stop],)
+            )
     return replace(result, seconds=budget.elapsed())
 
 
@@ -225,7 +220,9 @@ def _decide(
     step = story[min(furthest, len(story) - 1)]
     place = f"step {furthest + 1} of {len(story)}, {step}"
     if (stop := budget.resolve_stop(report.stop)) != "exhausted":
-        reason = f"{_STOPS.get(stop, stop)} after {plural(report.states, 'state')}; no run has got further"
+        reason = (
+            f"{STOP_REASONS.get(stop, stop)} after {plural(report.states, 'state')}; no run has got further"
+        )
         return replace(result, headline=f"The story is undecided in {model} at {place}", reasons=(reason,))
     if furthest:
         trace, step_lines, _, _ = search(story[:furthest])

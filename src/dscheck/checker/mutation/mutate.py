@@ -14,7 +14,6 @@ from dscheck.checker.mutation.parallel import Results, check_locally, check_on_c
 from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.exploration import Progress
 from dscheck.checker.search.request import (
     AUDIT,
     DEADLOCK,
@@ -35,6 +34,7 @@ from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
+from dscheck.common.limits import Progress
 from dscheck.common.options import (
     ALLOW_VACUOUS,
     CLUSTER,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from inspect import Parameter, isfunction, signature
@@ -20,6 +19,7 @@ from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.quantifiers import enumerate_range, is_plain_data, suggest_finite_type
 from dscheck.checker.notation.views import VIEW
 from dscheck.common.errors import ModelError
+from dscheck.common.formatting import to_snake_case
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -111,7 +111,7 @@ class Behaviour:
         receivers = sorted(
             {node.__name__ for accepted, node in self._handlers if isinstance(message, accepted)}
         )
-        handler = f"on_{_to_snake_case(name)}"
+        handler = f"on_{to_snake_case(name)}"
         advice = f"write `@receive` above `def {handler}(self, node: {node_class}, m: {name}) -> None`"
         if receivers:
             receiver_names = " or ".join(receivers)
@@ -240,7 +240,3 @@ def _find_message_classes(annotations: list[Any]) -> tuple[type[Message], ...]:
     """Return the message classes of a method whose one parameter is a message; otherwise none."""
     classes = _classes(annotations[0]) if len(annotations) == 1 else ()
     return classes if _are_subclasses(classes, Message) else ()
-
-
-def _to_snake_case(name: str) -> str:
-    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()

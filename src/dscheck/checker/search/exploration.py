@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
@@ -44,10 +44,9 @@ from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Doubt
-from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.verdict import Verdict
 
-Progress = Callable[[Mapping[str, float]], None]
 """Called periodically with: states, transitions, depth, frontier, bytes, python_calls, seconds."""
 
 AUDIT_SAMPLE_SIZE: Final = 200

@@ -13,7 +13,7 @@ from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
-from dscheck.checker.search.exploration import Exploration, Progress
+from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.race import race
@@ -34,7 +34,7 @@ from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.interrupts import interruptible
-from dscheck.common.limits import Budget, Limits
+from dscheck.common.limits import Budget, Limits, Progress
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import collect_garbage_rarely, default_workers
 

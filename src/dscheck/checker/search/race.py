@@ -16,7 +16,7 @@ from dscheck.checker.rules.audits.surroundings import Surroundings, prepared
 from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interrupt
-from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
     from dscheck.checker.search.result import Result
 
-Progress = Callable[[Mapping[str, float]], None]
 Explore = Callable[["Model", "Request", Progress | None], "Result"]
 
 _POLL_SECONDS: Final = 0.05

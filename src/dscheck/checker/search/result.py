@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from shlex import quote
 from typing import TYPE_CHECKING, Any
@@ -21,7 +21,7 @@ from dscheck.checker.search.request import Request
 from dscheck.checker.search.worker_pool import ClusterStats
 from dscheck.checker.traces.finding import Finding
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import format_duration, format_size, plural
+from dscheck.common.formatting import format_duration, format_size, join_first, plural
 from dscheck.common.report.tree import Block, Figure, Row, Section, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
@@ -310,10 +310,7 @@ def _format_headline(result: Result) -> str:
         case Verdict.UNDECIDED if result.pruned and not result.states:
             return f"{result.model} is undecided: no initial state is within its bound"
         case Verdict.UNDECIDED if result.undecided_by_depth:
-            caveat = (
-                "but a search with a depth limit cannot decide "
-                f"{_abbreviate_names(result.undecided_by_depth)}"
-            )
+            caveat = f"but a search with a depth limit cannot decide {join_first(result.undecided_by_depth)}"
             return f"{result.model} is undecided: no violation up to depth {result.depth}, {caveat}"
         case Verdict.UNDECIDED if result.is_finished and (
             result.account.obstacle or not result.unchecked_liveness
@@ -354,25 +351,25 @@ def _format_warnings(result: Result) -> Iterator[str]:
             yield "no property was checked: mark one with @always, @sometimes or @eventually"
         yield from result.mistakes
         if result.unchecked_liveness:
-            names = _abbreviate_names(result.unchecked_liveness)
+            names = join_first(result.unchecked_liveness)
             yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
         elif result.undecided_by_depth:
             yield "liveness needs all states, and was not decided: leave out --depth"
         elif result.is_partial and (liveness := _list_decided_liveness(result)):
-            yield f"{_abbreviate_names(liveness)}: only runs within the explored states were checked"
+            yield f"{join_first(liveness)}: only runs within the explored states were checked"
         if result.untested_durable:
             yield (
                 "no node crashes, so durable(...) has no effect on "
-                f"{_abbreviate_names(result.untested_durable)}: set a crash budget above 0"
+                f"{join_first(result.untested_durable)}: set a crash budget above 0"
             )
         if result.growing:
             yield (
-                f"{_abbreviate_names(result.growing)} kept growing and may be unbounded: "
+                f"{join_first(result.growing)} kept growing and may be unbounded: "
                 "add a require(...) or a @bound, or pass --depth N"
             )
     if result.stored_copies:
         yield (
-            f"a copy of a node is stored in {_abbreviate_names(result.stored_copies)}, where it is the node "
+            f"a copy of a node is stored in {join_first(result.stored_copies)}, where it is the node "
             "itself and changes with it: store its values instead or, as a name, the node without a copy"
         )
     if result.trace_unminimized and result.trace is None:
@@ -403,10 +400,6 @@ def _explain_unchecked(result: Result) -> str:
     if result.merged and result.is_finished:
         return "needs a view that keeps what the steps depend on"
     return "cannot be checked by random walks" if result.stop == "walks" else "needs a finished search"
-
-
-def _abbreviate_names(names: Sequence[str]) -> str:
-    return ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
 
 
 def _format_scope(result: Result) -> str:
@@ -461,7 +454,7 @@ def _format_stop(result: Result) -> str:
         case "memory":
             return f"then the memory limit of {format_size(request.memory or 0)} was reached"
         case "exhausted" | "depth":
-            return f"but {_abbreviate_names(result.unchecked_liveness)} was not checked"
+            return f"but {join_first(result.unchecked_liveness)} was not checked"
         case "states":
             return "then the state limit was reached" if request.states else "then the state store was full"
         case _:

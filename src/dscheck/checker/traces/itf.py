@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.itf_values import Entry
     from dscheck.checker.traces.trace import Step, Trace
 
-_MESSAGES: Final = "network::in_flight"
-_ACTION: Final = "mbt::actionTaken"
-_PICKS: Final = "mbt::nondetPicks"
+IN_FLIGHT: Final = "network::in_flight"
+ACTION: Final = "mbt::actionTaken"
+PICKS: Final = "mbt::nondetPicks"
 
 
 def render_itf(
@@ -45,9 +45,9 @@ def render_itf(
             {
                 "#meta": meta,
                 **_group_variables(variables.values()),
-                _MESSAGES: [messages[text] for text in in_flight],
-                _ACTION: step.name if step else "init",
-                _PICKS: _encode_picks(step) if step else {},
+                IN_FLIGHT: [messages[text] for text in in_flight],
+                ACTION: step.name if step else "init",
+                PICKS: _encode_picks(step) if step else {},
             }
         )
     origin = {"format": "ITF", "source": "dscheck", "description": description}

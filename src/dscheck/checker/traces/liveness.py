@@ -19,6 +19,7 @@ from dscheck.checker.traces.finding import Finding, Reason
 from dscheck.checker.traces.formulas import LassoValues
 from dscheck.checker.traces.view_replay import ViewReplay
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_first
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -94,11 +95,7 @@ def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator
     (_, _, start), (_, _, end) = path[0], path[-1]
     steps = (system.instances[tree] for tree in find_enabled_steps(system, end))
     names = [step.label() for step in steps if not step.repeats_steps]
-    suffix = f" and {len(names) - _MAX_LISTED_STEPS} more" if len(names) > _MAX_LISTED_STEPS else ""
-    yield Reason(
-        "enabled in the last state: "
-        + (", ".join(names[:_MAX_LISTED_STEPS]) + suffix if names else "nothing")
-    )
+    yield Reason("enabled in the last state: " + (join_first(names, _MAX_LISTED_STEPS) or "nothing"))
     before, after = system.view(start), system.view(end)
     for kind, place in system.model.layout.budgets.items():
         if before.value(place) and not after.value(place):

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import to_snake_case
 from dscheck.common.text import escape_unprintable
 
 if TYPE_CHECKING:
@@ -43,7 +44,7 @@ def _generate_lines(
     yield f"from {module} import {name.partition('.')[0]}"
     yield ""
     yield ""
-    yield f"def test_{_to_snake_case(name)}_{_to_snake_case(finding.name)}() -> None:"
+    yield f"def test_{_to_identifier(name)}_{_to_identifier(finding.name)}() -> None:"
     yield "    outcome = retrace("
     model = name if revision is None else f"at_revision({name}, {revision})"
     yield f"        {model}({params}),"
@@ -66,10 +67,9 @@ def _check_names(*names: str) -> None:
             raise DscheckError(f"a test cannot import {name!r}: it is not a Python identifier")
 
 
-def _to_snake_case(name: str) -> str:
+def _to_identifier(name: str) -> str:
     """Convert `ForgetsItsVote` to `forgets_its_vote`. Invalid characters become underscores."""
-    words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name)
-    return re.sub(r"\W+", "_", words).strip("_").lower()
+    return re.sub(r"\W+", "_", to_snake_case(name)).strip("_")
 
 
 def _quote(text: str) -> str:

@@ -13,9 +13,8 @@ import click
 from dscheck.cli.options.sections import option
 from dscheck.cli.output.console import show, write_stream
 from dscheck.common.formatting import format_duration, format_size
+from dscheck.common.limits import Progress
 from dscheck.common.text import Line
-
-ProgressCallback = Callable[[Mapping[str, float]], None]
 
 FIRST_LOG_SECONDS: Final = 5.0
 """Outside a terminal, a shorter run prints no progress."""
@@ -34,7 +33,7 @@ progress_option = option(
 @contextmanager
 def progress_line(
     enabled: bool | None, format_line: Callable[[Mapping[str, float]], str] | None = None
-) -> Iterator[ProgressCallback | None]:
+) -> Iterator[Progress | None]:
     """Yield a callback that updates the progress line, or None if progress is off.
 
     If `enabled` is None and standard error is not a terminal, only a long run prints lines, and few.

@@ -19,7 +19,7 @@ from dscheck.consistency.definitions.isolation_levels import (
     canonicalize,
 )
 from dscheck.consistency.isolation import bank, initial_elements, mixed_objects, timestamps
-from dscheck.consistency.isolation.dependency_graph import STOP_REASONS, DependencyGraph
+from dscheck.consistency.isolation.dependency_graph import REASON_BY_ERROR, DependencyGraph
 from dscheck.consistency.isolation.explanations import EdgeExplainer
 from dscheck.consistency.isolation.failed_writes import FailedWrites
 from dscheck.consistency.isolation.registers import unordered
@@ -87,7 +87,7 @@ def check(
             for result in level_results:  # one at a time, so that a limit loses none
                 results[result.level] = result
     except (TimeoutError, MemoryError) as error:
-        abort_reason = STOP_REASONS[type(error)]
+        abort_reason = REASON_BY_ERROR[type(error)]
     except KeyboardInterrupt as error:  # keep the results so far
         abort_reason = describe_abort(error)
     if DELETE in get_micro_kinds(history) and not abort_reason:

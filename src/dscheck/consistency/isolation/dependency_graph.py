@@ -9,7 +9,7 @@ from typing import Final
 
 from dscheck import _engine
 from dscheck.common.formatting import plural
-from dscheck.common.limits import Budget
+from dscheck.common.limits import STOP_REASONS, Budget
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import LEVELS, WEAKER_ORDERS, Order, Pattern
 from dscheck.consistency.isolation import anomalies
@@ -27,10 +27,7 @@ from dscheck.histories.history import History
 _ORDER_SENSITIVE_BASES: Final = ("parallel-snapshot", "prefix", "snapshot-isolation")
 """Base levels whose verdict may depend on the order of unobserved writes."""
 _FINDING_KINDS: Final = {"garbage read": "garbage", "lost update": "lost-update"}
-STOP_REASONS: Final = {
-    TimeoutError: "the time limit was reached",
-    MemoryError: "the memory limit was reached",
-}
+REASON_BY_ERROR: Final = {TimeoutError: STOP_REASONS["time"], MemoryError: STOP_REASONS["memory"]}
 _ALGORITHM: Final = "dependency graph and classes of cycles (Adya 1999; Elle, VLDB 2020)"
 
 
@@ -83,14 +80,14 @@ class DependencyGraph:
             try:
                 self._cache[pattern] = self._search(pattern)
             except (TimeoutError, MemoryError) as error:
-                self._cache[pattern] = STOP_REASONS[type(error)]
+                self._cache[pattern] = REASON_BY_ERROR[type(error)]
         return self._cache[pattern]
 
     @property
     def _abort_reason(self) -> str:
         """The reason why no further search may start; empty if one may."""
         return self.explainer.abort_reason or (
-            STOP_REASONS[TimeoutError] if self.budget.seconds_left == 0.0 else ""
+            REASON_BY_ERROR[TimeoutError] if self.budget.seconds_left == 0.0 else ""
         )
 
     def _search(self, pattern: Pattern) -> Anomaly | None:

@@ -9,7 +9,7 @@ from typing import Final
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.rules.faults import can_happen
 from dscheck.common.account import Account, Doubt, Exercise, Omission
-from dscheck.common.formatting import plural
+from dscheck.common.formatting import join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.testing.model_based.cover import COVER_KINDS, Cover
 from dscheck.testing.model_based.driver import SENT, Comparison
@@ -161,5 +161,4 @@ def _raise_budget() -> str:
 
 
 def _join(names: list[str]) -> str:
-    more = len(names) - _LISTED_NAMES
-    return ", ".join(names[:_LISTED_NAMES]) + (f" and {more:,} more" if more > 0 else "")
+    return join_first(names, _LISTED_NAMES)

@@ -17,6 +17,7 @@ from itertools import count, takewhile
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.traces.itf import ACTION, IN_FLIGHT, PICKS
 from dscheck.histories.errors import HistoryError
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.semantics.matching import describe, matches
@@ -26,9 +27,6 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.inputs.default_mapping import DefaultMapping
     from dscheck.trace_validation.semantics.interpreter import Interpreter
 
-ACTION: Final = "mbt::actionTaken"
-_PICKS: Final = "mbt::nondetPicks"
-_IN_FLIGHT: Final = "network::in_flight"
 _FIRST_FIELD: Final = re.compile(rb'\s*+\{\s*+"(?:#meta|params|vars|states|loop)"')
 _STATES: Final = re.compile(rb'"states"\s*+:\s*+\[')
 _DECLARATION: Final = re.compile(rb'"format"\s*+:\s*+"ITF"|"vars"\s*+:\s*+\[|"#meta"')
@@ -118,15 +116,15 @@ def _read_params(meta: dict[str, Any]) -> dict[str, Any]:
 
 def _decode_step(raw: dict[str, Any]) -> dict[str, Any]:
     """Return the picks that the step made. Quint also lists those of other steps, with the tag None."""
-    picks = raw.get(_PICKS, {})
+    picks = raw.get(PICKS, {})
     if not isinstance(raw.get(ACTION, ""), str) or not isinstance(picks, dict):
-        raise ValueError(f"{ACTION} must be a string, and {_PICKS} a record")
+        raise ValueError(f"{ACTION} must be a string, and {PICKS} a record")
     made = {
         name: _decode(pick)
         for name, pick in picks.items()
         if not (isinstance(pick, dict) and pick.get("tag") == "None")
     }
-    return {_PICKS: made} if _PICKS in raw else {}
+    return {PICKS: made} if PICKS in raw else {}
 
 
 def _decode(value: Any) -> Any:
@@ -210,9 +208,9 @@ class ItfMapping:
             name = written.rpartition("::")[2]
             of_model, of_nodes = _find_name(name, self._of_model), _find_name(name, self._of_nodes)
             is_by_node = isinstance(value, dict) and value.keys() <= self._nodes.keys()
-            if written in (ACTION, _PICKS) or (state.is_own and name in self._budgets):
+            if written in (ACTION, PICKS) or (state.is_own and name in self._budgets):
                 continue
-            if written == _IN_FLIGHT and isinstance(value, tuple):
+            if written == IN_FLIGHT and isinstance(value, tuple):
                 yield "in_flight", frozenset(value)
             elif of_nodes and is_by_node and not (of_model and written.startswith("model::")):
                 yield from ((f"{node}.{of_nodes}", part) for node, part in value.items())
@@ -232,7 +230,7 @@ class ItfMapping:
         name = _find_name(written, self._steps.names) or state[ACTION]
         if state.is_own and name == "assign" and name not in self._steps.names:
             raise LogError("this state has values that a mapping took from a log; follow that log instead")
-        picks, parameters = dict(state.get(_PICKS, {})), self._steps.list_parameters(name)
+        picks, parameters = dict(state.get(PICKS, {})), self._steps.list_parameters(name)
         step: dict[str, Any] = {"action": state.label or name, "args": {}}
         for parameter in parameters:
             if pick := _find_name(parameter, list(picks)):

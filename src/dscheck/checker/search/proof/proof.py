@@ -14,6 +14,7 @@ from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.terminal import format_finding, format_start, format_step
 from dscheck.checker.traces.trace import Trace, TraceMessage
 from dscheck.common.formatting import format_duration, join_with_and, plural
+from dscheck.common.limits import STOP_REASONS
 from dscheck.common.options import (
     MEMORY,
     STRICT,
@@ -254,7 +255,7 @@ def _format_stop(proof: Proof) -> str:
         case "time":
             return f"the time limit of {format_duration(proof.request.time or 0)} was reached"
         case "memory":
-            return "the memory limit was reached"
+            return STOP_REASONS["memory"]
         case "interrupted":
             return "it was interrupted"
     return f"Z3 gave up: {proof.stop}"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -35,7 +35,7 @@ from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account, Exercise, Omission
 from dscheck.common.errors import ModelError
 from dscheck.common.interrupts import interruptible
-from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory
 from dscheck.common.verdict import Verdict
@@ -43,7 +43,6 @@ from dscheck.common.verdict import Verdict
 if TYPE_CHECKING:
     from dscheck._engine import Report
 
-Progress = Callable[[Mapping[str, float]], None]
 """Called periodically with: footprints, rules, checked, questions (calls to Z3), python_calls, seconds."""
 
 _AUDIT_SAMPLE_SIZE: Final = 200

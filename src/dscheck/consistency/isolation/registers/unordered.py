@@ -16,7 +16,7 @@ from typing import Final
 
 from dscheck import _engine
 from dscheck.common.formatting import join_with_and, plural
-from dscheck.common.limits import Budget, Limits
+from dscheck.common.limits import STOP_REASONS, Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, Order, canonicalize
 from dscheck.consistency.isolation.registers.cycles import (
@@ -56,11 +56,6 @@ _ALGORITHMS = {
         SEARCHED,
         "polygraph: pruning over session clocks, conflict-driven search (after Cobra, PolySI, VeriStrong)",
     ),
-}
-_STOP_REASONS = {
-    "time": "the time limit was reached",
-    "memory": "the memory limit was reached",
-    "interrupted": "it was interrupted",
 }
 _MAX_KEYS_LISTED = 3
 _MINIMIZE_SECONDS = 5.0
@@ -132,7 +127,7 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
         return (), None
     if outcome.verdict != "violated":
         ambiguous_reads = Counter(key for _, key, _ in transactions.facts.open)
-        return (), _STOP_REASONS[outcome.verdict] + _describe_ambiguous_reads(
+        return (), STOP_REASONS[outcome.verdict] + _describe_ambiguous_reads(
             transactions, ambiguous_reads.most_common()
         )
     explainer, interrupted = LinkExplainer(transactions), INTERRUPT_REASON if outcome.interrupted else None
@@ -165,7 +160,7 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
         return (), None
     if outcome.verdict != "violated":
         remaining = f" with {plural(outcome.open, 'pair')} of writers still unordered" if outcome.open else ""
-        reason = f"{_STOP_REASONS[outcome.verdict]}{remaining}, after {plural(outcome.conflicts, 'conflict')}"
+        reason = f"{STOP_REASONS[outcome.verdict]}{remaining}, after {plural(outcome.conflicts, 'conflict')}"
         return (), reason + _describe_ambiguous_reads(transactions, outcome.ambiguous_keys)
     explainer = LinkExplainer(transactions)
     try:

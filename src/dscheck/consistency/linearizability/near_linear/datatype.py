@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.operation_formatting import (
@@ -56,7 +57,7 @@ class DatatypeRules:
             supported = ", ".join(self.roles)
             return f"{cite(history, rows[0])} is not one of {supported}, or has a malformed argument"
         if number == OUT_OF_TIME:
-            return "the time limit was reached"
+            return STOP_REASONS["time"]
         return self.obstacles[number](history, rows)
 
 

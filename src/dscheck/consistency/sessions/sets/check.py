@@ -26,6 +26,7 @@ from dscheck.consistency.level_result import (
     merge_accounts,
 )
 from dscheck.consistency.sessions import by_linearizability
+from dscheck.consistency.sessions.registers.guarantees import GUARANTEES
 from dscheck.consistency.sessions.sets.algorithms import CHECKERS, SetHistory, TooLargeError
 from dscheck.consistency.sessions.sets.visibility import GUARANTEES_BY_LEVEL
 from dscheck.histories.history import History
@@ -33,12 +34,7 @@ from dscheck.specifications.sets import Set
 
 LEVELS: Final = (*GUARANTEES_BY_LEVEL, "consistent-prefix", "bounded-staleness", "eventual")
 """The supported levels. The last two take a time bound."""
-_FORBIDDING_THIN_AIR: Final = frozenset(LEVELS) - {
-    "read-your-writes",
-    "monotonic-reads",
-    "monotonic-writes",
-    "writes-follow-reads",
-}
+_FORBIDDING_THIN_AIR: Final = frozenset(LEVELS) - set(GUARANTEES)
 """The levels that require every element read to have been added."""
 
 
