@@ -22,7 +22,11 @@ from dscheck._engine import address_space_left, has_room, limit_memory, resident
 from dscheck.common.errors import DscheckError
 
 Progress = Callable[[Mapping[str, float]], None]
-"""A function that a running check calls with its counters."""
+"""A function that a running check calls periodically with its counters.
+
+A search has states, transitions, depth, frontier, bytes, python_calls and seconds. A proof has footprints,
+rules, checked, questions (calls to Z3), python_calls and seconds.
+"""
 STOP_REASONS: Final = {
     "depth": "the depth limit was reached",
     "time": "the time limit was reached",

@@ -97,7 +97,9 @@ class Counter(NotAValue):
         if self._base is not place:
             value = self.value
             return lambda: run.write(place, value)
-        return lambda: run.operate(place, f"{offset:+}", lambda value: value + offset) if offset else None
+        if not offset:
+            return lambda: None
+        return lambda: run.operate(place, f"{offset:+}", lambda value: value + offset)
 
     # -- int operations
 

@@ -256,7 +256,7 @@ def any_of(operands: Iterable[Operand], *others: NoReturn) -> Formula:
 
 
 def _collect(operands: Iterable[Operand], others: tuple[object, ...], caller: str) -> list[Formula]:
-    """Convert each operand before the loop that yields them goes on, and changes its variables."""
+    """Convert each operand as it is yielded, so that a lambda keeps the loop variable's current value."""
     scope = require_scope(caller)
     if others:
         raise ModelError(f"{scope.name}: {caller} takes one generator; join single formulas with & or |")
@@ -308,8 +308,11 @@ def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str
         declared = _find_method(model, step, caller)
         pattern = StepPattern(declared.kind, declared.name, args)
         candidates = list(_list_arguments(model, declared))
+    if not args:
+        return pattern
     is_hashable = all(isinstance(arg, Hashable) for arg in args)
-    if args and not (is_hashable and any(pattern.matches(pattern.kind, pattern.name, c) for c in candidates)):
+    matches = (pattern.matches(pattern.kind, pattern.name, candidate) for candidate in candidates)
+    if not is_hashable or not any(matches):
         example = ", ".join(map(format_value, candidates[0])) if candidates else ""
         advice = f"write its first arguments, such as {example}, or none" if example else "write none"
         raise ModelError(

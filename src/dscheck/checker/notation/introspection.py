@@ -142,6 +142,7 @@ class TypeInfo:
 
 @cache
 def inspect_type(cls: Any) -> TypeInfo:
+    """Work out how to read the instances of a class."""
     name = f"{cls.__module__}.{cls.__qualname__}"
     if issubclass(cls, _IDENTITY_CLASSES) or name == _ZONE_INFO:
         return TypeInfo(is_trusted=True, has_identity=True)

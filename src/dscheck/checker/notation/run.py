@@ -81,7 +81,10 @@ def _format_name(target: Place | Collection, key: Hashable) -> str:
 
 
 class Loop(ABC):
-    """A comprehension or `for` of the model, which need not be given the elements that it would ignore."""
+    """A comprehension or `for` in the model's code that starts with a filter.
+
+    An element that fails the filter cannot affect the result. Skipping it keeps it out of the footprint.
+    """
 
     @abstractmethod
     def members(self, collection: Collection) -> Iterator[Any]:

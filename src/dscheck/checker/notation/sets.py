@@ -226,12 +226,14 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
 
     def update(self, *others: Iterable[Any]) -> None:
         """Add all elements of `others`, without observing this set."""
-        for element in [element for other in others for element in self._validate(other)]:
+        elements = [element for other in others for element in self._validate(other)]
+        for element in elements:
             self._put(element, True)
 
     def difference_update(self, *others: Iterable[Any]) -> None:
         """Remove all elements of `others`, without observing this set."""
-        for element in [element for other in others for element in in_order(other)]:
+        elements = [element for other in others for element in in_order(other)]  # `other` may be this set
+        for element in elements:
             self.discard(element)
 
     def _put(self, element: Any, member: bool) -> None:

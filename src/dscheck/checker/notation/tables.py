@@ -126,7 +126,9 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
     def __init__(
         self, owner: Any, variable: str, entries: EntryVariable, builtin: BorrowedContainer | None = None
     ) -> None:
-        self._owner, self._variable, self._entries, self.builtin = owner, variable, entries, builtin
+        self._owner, self._variable, self._entries = owner, variable, entries
+        self.builtin = builtin
+        """The built-in dict that this run assigned to the variable. If None, the entries are in the state."""
 
     @property
     def _name(self) -> str:
@@ -148,8 +150,9 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
 
     def _iterate(self, has_key: bool, is_loop: bool) -> Iterator[Any]:
         """Yield the items or the values, without those that the caller's loop would ignore."""
-        run = require_run(self._name) if is_loop and self.builtin is None and current_run() else None
-        loop = run and run.open_loop(sys._getframe(1), self._owner)
+        loop = None
+        if is_loop and self.builtin is None and current_run():
+            loop = require_run(self._name).open_loop(sys._getframe(1), self._owner)
         for key in self:
             if loop:
                 place = self._owner.layout.place(self._owner, self._variable, key)

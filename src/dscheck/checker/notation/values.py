@@ -55,6 +55,7 @@ def key(value: object) -> Hashable:
     if cls in _ATOMS:
         return cls, value
     if cls is tuple:
+        # This is `map(key, value)`, with the case of atoms inlined for speed.
         parts: Any = value
         return cls, tuple([(kind, part) if (kind := type(part)) in _ATOMS else key(part) for part in parts])
     if issubclass(cls, Ranked):

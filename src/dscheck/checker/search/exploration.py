@@ -47,8 +47,6 @@ from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.verdict import Verdict
 
-"""Called periodically with: states, transitions, depth, frontier, bytes, python_calls, seconds."""
-
 AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
 AUDIT_TIME_SHARE: Final = 0.03

@@ -43,7 +43,6 @@ from dscheck.common.verdict import Verdict
 if TYPE_CHECKING:
     from dscheck._engine import Report
 
-"""Called periodically with: footprints, rules, checked, questions (calls to Z3), python_calls, seconds."""
 
 _AUDIT_SAMPLE_SIZE: Final = 200
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
