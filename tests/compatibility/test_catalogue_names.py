@@ -10,7 +10,7 @@ import pytest
 
 from command import dscheck
 from compatibility import catalogue_counterexamples as counterexamples
-from dscheck import Verdict, always, explore, follow, models, mutant, retrace, var
+from dscheck import Verdict, always, every_step, explore, follow, models, mutant, retrace, var
 from dscheck._compat.catalogue import read_table
 from dscheck.checker.catalogue import model_class
 from dscheck.models.consensus.raft import Raft, Server
@@ -50,6 +50,11 @@ def test_a_property_is_selected_and_compared_by_its_former_name():
     assert result.finding.name != "nothing_invented"
     assert model_class("webhook_delivery:GivesUp").breaks == "in_step"
     assert dscheck("explore", "webhook_delivery:GivesUp", "--property", "in_step").exit_code == 1
+
+
+@pytest.mark.slow
+def test_mutations_are_selected_by_a_former_name():
+    assert dscheck("mutate", "webhook_delivery", "--only", "is_news").exit_code == 0
 
 
 def test_a_users_mutant_may_break_a_former_name():
@@ -147,6 +152,41 @@ def test_a_new_name_does_not_capture_a_users_member(cls):
 
 def test_a_users_property_does_not_replace_a_renamed_one():
     assert {"converges", "in_step"} <= set(list_checked(explore(OwnProperty)))
+
+
+def test_a_property_of_the_same_kind_replaces_a_renamed_one_only_if_it_is_marked_as_an_override():
+    class Mine(NoVersionCheck):
+        converges = None
+
+        @every_step
+        def monotonic_versions(self):
+            return True
+
+    assert str(explore(Mine).finding.name) == "never_goes_back"
+    Mine.monotonic_versions.__override__ = True
+    assert explore(Mine).finding is None
+
+
+def test_a_helper_that_may_be_an_override_is_one_with_a_warning():
+    class Mine(WebhookDelivery):
+        def is_newer(self, e, version):
+            return version >= e.known
+
+        @always
+        def calls_it(self):
+            return self.is_newer(self.endpoint, 9)
+
+    assert "Mine.is_newer overrides the catalogue's method" in str(explore(Mine))
+    assert "OwnHelper.is_newer does not override" in str(explore(OwnHelper))
+
+
+def test_setup_may_replace_a_method_under_its_former_name():
+    class Mine(WebhookDelivery):
+        def setup(self):
+            super().setup()
+            self.is_news = lambda e, version: True
+
+    assert explore(Mine).verdict is Verdict.VIOLATED
 
 
 def test_logs_stories_and_regression_tests_may_use_former_names():

@@ -164,7 +164,7 @@ def separate_members(
             continue
         rule = _OverrideRule(cls, kind, original, is_optional=name in optional)
         own, override = rule.find_members(name, former_names.get(name, name))
-        if own is not _ABSENT or uses_attribute(cls, name, "STORE_ATTR"):
+        if own is not _ABSENT or _uses_attribute(cls, name, "STORE_ATTR"):
             type.__setattr__(cls, name, _Separated(name, own, override, kind))
 
 
@@ -198,7 +198,7 @@ class _OverrideRule(NamedTuple):
         if self.kind is not METHOD:
             is_computed = isinstance(member, property | cached_property)
             return self.original is not _ABSENT and (is_computed or isinstance(member, self.kind))
-        if self.is_optional and uses_attribute(self.cls, name, "LOAD_ATTR", "LOAD_METHOD"):
+        if self.is_optional and _uses_attribute(self.cls, name, "LOAD_ATTR", "LOAD_METHOD"):
             return False
         if isinstance(self.original, classmethod) and isinstance(member, FunctionType):
             return False
@@ -260,7 +260,7 @@ def _unwrap(member: Any) -> Any:
     return inspect.unwrap(function) if isinstance(function, FunctionType) else function
 
 
-def uses_attribute(cls: type, name: str, *opcodes: str) -> bool:
+def _uses_attribute(cls: type, name: str, *opcodes: str) -> bool:
     """Whether the user's methods, other than one of that name, access an attribute with these opcodes."""
     members = (item for base in cls.__mro__ if not _is_in_dscheck(base) for item in vars(base).items())
     functions = (_unwrap(member) for _, member in members)

@@ -13,9 +13,11 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from dis import get_instructions
 from functools import cache
-from inspect import getattr_static
+from inspect import getattr_static, isfunction
+from itertools import pairwise
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Final
@@ -98,7 +100,9 @@ def _alias_own_methods(cls: type) -> None:
 
 def _set_alias(cls: type, name: str, member: object) -> None:
     setattr(cls, name, member)
-    setattr(cls, _ALIASES, {**vars(cls).get(_ALIASES, {}), name: member})
+    if _ALIASES not in vars(cls):
+        setattr(cls, _ALIASES, {})
+    vars(cls)[_ALIASES][name] = member
 
 
 def defines(cls: type, name: str) -> bool:
@@ -111,26 +115,57 @@ def defines(cls: type, name: str) -> bool:
 
 
 def restore_names(cls: type, is_unrelated: Callable[[type, str], bool]) -> None:
-    """Restore the former method names that a model or node class needs.
+    """Restore the former method names that a model or node class, and each of its bases, needs.
 
-    `is_unrelated(cls, name)` says whether a user's member has the current name only by coincidence.
+    `is_unrelated(cls, name)` says whether a user's member has the current name only by coincidence. Call this
+    again before a class is instantiated, because a test may have patched a method, or undone a patch.
     """
-    renamed = list_renamed_methods(cls)
-    if not renamed:
-        return
-    restored: dict[str, str] = {}
-    for former, current in renamed.items():
-        is_taken = is_unrelated(cls, current)
-        if not is_taken and not any(defines(base, former) for base in cls.__mro__):
-            continue
-        restored[current] = former
-        is_taken |= any(defines(base, current) for base in cls.__mro__ if not is_in_catalogue(base))
-        if is_taken or is_in_catalogue(cls):  # an alias would replace a member that is still needed
-            _set_alias(cls, "__getattribute__", _get_attribute)
+    for base in reversed(cls.__mro__):
+        restored: dict[str, str] = {}
+        for former, current in list_renamed_methods(base).items():
+            _remove_forwarding(base, former, current)
+            is_overridden = any(defines(one, former) for one in base.__mro__)
+            is_taken = is_unrelated(base, current) or (is_overridden and _user_defines(base, current))
+            if is_taken or accesses_self(base, {former}, "STORE_ATTR"):
+                restored[current] = former
+                _set_alias(base, "__getattribute__", _get_attribute)
+            elif is_overridden:
+                restored[current] = former
+                if getattr_static(base, current) is not getattr_static(base, former):
+                    _set_alias(base, current, getattr_static(base, former))
+        if restored != get_restored(base):
+            setattr(base, _RESTORED, restored)
+        _alias_own_methods(base)
+
+
+def _remove_forwarding(cls: type, former: str, current: str) -> None:
+    """Undo an earlier binding of the current name to an override of the former one."""
+    aliases = vars(cls).get(_ALIASES, {})
+    if current in aliases and not defines(cls, current):
+        del aliases[current]
+        if former in aliases:  # the class had the method itself, and the override was a patch
+            setattr(cls, current, aliases[former])
         else:
-            _set_alias(cls, current, getattr_static(cls, former))
-    setattr(cls, _RESTORED, restored)
-    _alias_own_methods(cls)
+            delattr(cls, current)
+
+
+def _user_defines(cls: type, name: str) -> bool:
+    return any(defines(base, name) for base in cls.__mro__ if not is_in_catalogue(base))
+
+
+def accesses_self(cls: type, names: Set[str], *opcodes: str) -> bool:
+    """Return whether a user's method accesses `self.NAME`, for one of the names, with one of the opcodes."""
+    bases = (base for base in cls.__mro__ if not base.__module__.startswith("dscheck."))
+    codes = (member.__code__ for base in bases for member in vars(base).values() if isfunction(member))
+    for code in codes:
+        if names.isdisjoint(code.co_names):
+            continue
+        for load, access in pairwise(get_instructions(code)):
+            # Since Python 3.13, one instruction may load two local variables.
+            loaded = load.argval[-1:] if isinstance(load.argval, tuple) else (load.argval,)
+            if access.opname in opcodes and access.argval in names and loaded == ("self",):
+                return True
+    return False
 
 
 def _get_attribute(owner: object, name: str) -> Any:
@@ -170,7 +205,7 @@ def map_method_names(model: type) -> dict[str, str]:
     for former, current in list_renamed_methods(model).items():
         if current not in restored:
             names[former] = current
-        elif not any(defines(base, current) for base in model.__mro__ if not is_in_catalogue(base)):
+        elif not _user_defines(model, current):
             names[current] = former
     return names
 
@@ -183,6 +218,14 @@ def translate_name(model: type, name: str) -> str:
 def translate_names(model: type, names: Iterable[str] | None) -> tuple[str, ...] | None:
     """Translate a selection of properties. None, which selects all, stays None."""
     return None if names is None else tuple(translate_name(model, name) for name in names)
+
+
+def translate_words(model: type, text: str) -> str:
+    """Replace each word of a text that is a former name in a model's module."""
+    renamed: dict[str, str] = {}
+    for base in filter(is_in_catalogue, model.__mro__):
+        renamed |= read_table().get(base.__module__.rpartition(".")[2], {})
+    return re.sub(r"\w+", lambda word: renamed.get(word[0], word[0]), text)
 
 
 def with_former_name(name: str, renamed: Mapping[str, str]) -> str:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from dscheck._compat.catalogue import map_class_names, map_method_names
+from dscheck._compat.catalogue import list_class_names, map_method_names
 from dscheck.checker.catalogue import UnknownModel, find, model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
@@ -50,6 +50,9 @@ def is_trusted(file: Path) -> bool:
 def mutant_of(model: type[Model], name: str) -> type[Model]:
     """Return the model's mutant of this name. Raises BadParameter if there is none."""
     mutants = {mutant.__name__: mutant for mutant in model.mutants}
+    by_former_name = {list_class_names(mutant)[-1]: mutant for mutant in model.mutants}
+    if name not in mutants and (former := resolve_name(name, by_former_name)):
+        return by_former_name[former]
     return mutants[_resolve(model, "mutant", name, mutants)]
 
 
@@ -66,7 +69,7 @@ def list_properties(model: type[Model]) -> list[str]:
 
 def _resolve(model: type[Model], kind: str, typed: str, names: Collection[str]) -> str:
     """Return the exact name of a mutant or property. Raises BadParameter with suggestions."""
-    former_names = map_class_names(model.mutants) if kind == "mutant" else map_method_names(model)
+    former_names = map_method_names(model) if kind == "property" else None
     name = resolve_name(typed, names, former_names)
     if name is None:
         message = f"{model.__name__} has no {kind} {typed!r}. {suggest(typed, names)}"

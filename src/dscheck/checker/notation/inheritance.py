@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dis import get_instructions
+from enum import Enum, auto
 from functools import partialmethod
-from inspect import isfunction, signature
-from itertools import pairwise
-from types import CodeType, FunctionType
+from inspect import getattr_static, isfunction, signature
+from types import CodeType
 from typing import Any
 
-from dscheck._compat.aliases import uses_attribute
-from dscheck._compat.catalogue import defines, get_restored, is_in_catalogue, list_renamed_methods
+from dscheck._compat.catalogue import (
+    accesses_self,
+    defines,
+    get_restored,
+    is_in_catalogue,
+    list_renamed_methods,
+)
 from dscheck.checker.notation.marks import declared_in, mark_of
 from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.parameters import FaultBudget
@@ -104,52 +108,86 @@ def _conflicts(own: Any, added: Any, *, is_used: bool) -> bool:
     return code.co_argcount != added_code.co_argcount or (is_used and "super" not in code.co_names)
 
 
-def is_unrelated(cls: type, name: str) -> bool:
-    """Return whether a subclass uses a renamed method's new name for something that is no override."""
-    members = [item for base in filter(is_user_class, cls.__mro__) for item in vars(base).items()]
-    if not members:
-        return False
-    used = {used_name for _, member in members for used_name in _iter_names(member)}
-    if name in used and uses_attribute(cls, name, "STORE_ATTR"):
-        return True
-    owners = [base for base in cls.__mro__ if defines(base, name)]
-    own = next((vars(base)[name] for base in owners if is_user_class(base)), None)
-    original = next(vars(base)[name] for base in reversed(owners) if is_in_catalogue(base))
-    if own is None or "super" in _iter_names(own):  # it removes or extends the method
-        return False
-    if isinstance(original, property):
-        return isfunction(own)
-    if not isfunction(own):
-        return not (callable(own) or isinstance(own, classmethod | partialmethod))
-    own_mark, original_mark = mark_of(own), mark_of(original)
-    if own_mark and (original_mark is None or own_mark.kind != original_mark.kind):
-        return True
-    if not own_mark and name not in used:  # only the catalogue or the checker can call it
-        return False
-    if not own_mark and isfunction(original) and not _takes_same_arguments(own, original):
-        return True
-    # It could be an override, unless the subclass was written before the rename.
-    of_self = {attribute for _, member in members for attribute in _iter_attributes_of_self(member)}
-    return any(
-        former in of_self or any(defines(base, former) for base in cls.__mro__)
-        for former in list_renamed_methods(cls)
-    )
+def _iter_user_names(cls: type) -> Iterator[str]:
+    """Yield the attribute names and global names that the user's methods of a class use."""
+    for base in filter(is_user_class, cls.__mro__):
+        for member in vars(base).values():
+            yield from _iter_names(member)
 
 
-def _iter_attributes_of_self(member: object) -> Iterator[str]:
-    """Yield each name that a method's own body reads as `self.name`."""
-    if code := _find_code(member):
-        for first, second in pairwise(get_instructions(code)):
-            if first.argval == "self" and second.opname in ("LOAD_ATTR", "LOAD_METHOD"):
-                yield second.argval
+class _Namesake(Enum):
+    """What a subclass's member is, if it has the new name of a renamed method."""
+
+    OVERRIDE = auto()
+    UNRELATED = auto()
+    """It was written before the rename, for another purpose."""
+    UNCLEAR = auto()
+    """It may be either. It counts as an override, with a warning."""
 
 
-def _takes_same_arguments(own: FunctionType, original: FunctionType) -> bool:
+def _classify_namesake(cls: type, name: str) -> _Namesake | None:
+    """Classify the user's member of this name. Return None if there is none."""
+    if accesses_self(cls, {name}, "STORE_ATTR"):
+        return _Namesake.UNRELATED
+    owner = next((base for base in cls.__mro__ if is_user_class(base) and defines(base, name)), None)
+    if owner is None:
+        return None
+    own = vars(owner)[name]
+    original = next(vars(base)[name] for base in cls.__mro__ if is_in_catalogue(base) and name in vars(base))
+    if own is None or getattr(own, "__override__", False) or {"super", name} <= set(_iter_names(own)):
+        return _Namesake.OVERRIDE
+    if own_mark := mark_of(own):
+        inherited = (mark_of(vars(base).get(name)) for base in cls.__mro__ if is_in_catalogue(base))
+        has_same_kind = any(mark and mark.kind == own_mark.kind for mark in inherited)
+        # If in doubt, both properties are checked: to drop one could hide a violation.
+        if not has_same_kind or own_mark.kind not in ("action", "receive"):
+            return _Namesake.UNRELATED
+    if not _can_replace(own, original):
+        return _Namesake.UNRELATED
+    if not own_mark and name not in _iter_user_names(cls):  # only the catalogue or the checker can call it
+        return _Namesake.OVERRIDE
+    former_names = list_renamed_methods(cls).keys()
+    has_former_override = any(defines(base, former) for base in cls.__mro__ for former in former_names)
+    if has_former_override or accesses_self(cls, former_names, "LOAD_ATTR", "LOAD_METHOD"):
+        return _Namesake.UNRELATED
+    return _Namesake.UNCLEAR
+
+
+def _can_replace(own: Any, original: Any) -> bool:
+    """Return whether a member can be used wherever the catalogue uses its method or Python property."""
+    if not isfunction(original):
+        return not isfunction(own)
+    if not (isfunction(own) or isinstance(own, staticmethod | classmethod)):
+        return callable(own) or isinstance(own, partialmethod)
+    arguments = original.__code__.co_argcount
+    if isinstance(own, staticmethod):
+        arguments -= 1
     try:
-        signature(own).bind(*range(original.__code__.co_argcount))
+        signature(getattr(own, "__func__", own)).bind(*range(arguments))
     except TypeError:
         return False
     return True
+
+
+def is_unrelated(cls: type, name: str) -> bool:
+    """Return whether a subclass uses a renamed method's new name for something that is no override."""
+    return _classify_namesake(cls, name) is _Namesake.UNRELATED
+
+
+def describe_namesakes(cls: type) -> Iterator[str]:
+    """Yield a warning for each method of a subclass that may or may not be meant as an override."""
+    for former, current in list_renamed_methods(cls).items():
+        namesake = _classify_namesake(cls, current)
+        if namesake is _Namesake.UNCLEAR:
+            yield (
+                f"{cls.__name__}.{current} overrides the catalogue's method, which was called {former} up to "
+                "0.2.0; if that is intended, mark it with typing's @override, and otherwise rename it"
+            )
+        elif namesake and current in get_restored(cls) and isfunction(getattr_static(cls, current)):
+            yield (
+                f"{cls.__name__}.{current} does not override the catalogue's method, which is called "
+                f"{former} here; to override that, mark it with typing's @override, and otherwise rename it"
+            )
 
 
 def _find_code(member: object) -> CodeType | None:

@@ -100,7 +100,7 @@ class Model(VariableOwner):
 
     def __init__(self, **params: Any) -> None:
         cls = type(self)
-        restore_names(cls, is_unrelated)  # again, because a method may have been patched since
+        restore_names(cls, is_unrelated)
         if lost := [one.message for one in find_lost_marks(cls, Model) if one.is_certain]:
             raise ModelError(lost[0])
         try:
@@ -161,6 +161,7 @@ class Model(VariableOwner):
                 f"make({kind.__name__}, {count!r}, ...): {count!r} is not a valid number of nodes; write an "
                 f"int from 0 to {_MAX_NODES}"
             )
+        restore_names(kind, is_unrelated)
         return self._require_setup("make").make(match_revision(kind, type(self)), count, prefix)
 
     def remove(self, node: Node) -> None:

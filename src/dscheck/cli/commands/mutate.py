@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from dscheck._compat.catalogue import translate_words
 from dscheck.checker.mutation.mutate import MutationRequest
 from dscheck.checker.mutation.mutate import mutate as mutate_model
 from dscheck.cli.commands.explore import usage_errors
@@ -61,6 +62,7 @@ def mutate(
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
     warn_if_too_large("mutate", model, params, options)
+    only += tuple(translate_words(model, text) for text in only)
     select = (lambda mutation: any(text in mutation.key for text in only)) if only else None
     with usage_errors(), located_errors(model), progress_line(progress, _format_progress) as on_progress:
         instance = instantiate_model(ctx, model, params, dict(options))

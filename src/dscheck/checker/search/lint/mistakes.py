@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
+from dscheck.checker.notation.inheritance import describe_namesakes
 from dscheck.checker.notation.lost_marks import find_lost_marks
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SELECTABLE
@@ -56,6 +57,8 @@ def find_mistakes(
     """
     if _is_skipped.get():
         return
+    for cls in dict.fromkeys(map(type, [system.model, *system.model.layout.nodes])):
+        yield from describe_namesakes(cls)
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
     misannotated = {subject.name for subject in excluded}
