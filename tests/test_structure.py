@@ -8,7 +8,6 @@ import builtins
 import collections.abc
 import re
 import threading
-from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
 
@@ -116,11 +115,17 @@ def test_models_need_only_the_notation() -> None:
 
 @pytest.mark.slow
 def test_no_import_cycle() -> None:
-    edges = [
-        (name, used) for name, path in list_modules().items() for used in iter_imports(path, for_types=False)
-    ]
-    components: Iterable[set[str]] = nx.strongly_connected_components(nx.DiGraph(edges))
-    assert_no_violations([" <-> ".join(sorted(cycle)) for cycle in components if len(cycle) > 1])
+    """Imports inside functions and under TYPE_CHECKING count too.
+
+    Models, nodes, variables and runs refer to each other by nature, so the notation's modules may name each
+    other's types.
+    """
+    graph = nx.DiGraph()
+    for name, path in list_modules().items():
+        is_notation = name.startswith("dscheck.checker.notation.")
+        graph.add_edges_from((name, used) for used in iter_imports(path, for_types=not is_notation))
+    cycles = [component for component in nx.strongly_connected_components(graph) if len(component) > 1]
+    assert_no_violations([" <-> ".join(sorted(cycle)) for cycle in cycles])
 
 
 @pytest.mark.slow

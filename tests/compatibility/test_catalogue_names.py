@@ -10,10 +10,10 @@ import pytest
 
 from command import dscheck
 from compatibility import catalogue_counterexamples as counterexamples
-from dscheck import Verdict, always, every_step, explore, follow, models, mutant, retrace, var
+from dscheck import Model, Verdict, always, every_step, explore, follow, models, mutant, retrace, var
 from dscheck._compat.catalogue import read_table
 from dscheck.checker.catalogue import model_class
-from dscheck.models.consensus.raft import Raft, Server
+from dscheck.models.consensus.raft import Raft
 from dscheck.models.messaging.webhook_delivery import BelievesTheLastToCome, NoVersionCheck, WebhookDelivery
 from dscheck.testing import conforms
 
@@ -29,7 +29,11 @@ def list_checked(result):
 @pytest.mark.parametrize("name", read_table())
 def test_each_former_name_is_an_alias_of_the_current_one(name):
     module = models.module(name)
-    owners = [module, *(value for value in vars(module).values() if isinstance(value, type))]
+    classes = [value for value in vars(module).values() if isinstance(value, type)]
+    owners = [
+        module,
+        *(cls for cls in classes if issubclass(cls, Model)),
+    ]  # a node's methods keep their names
     for former, current in read_table()[name].items():
         having = [vars(owner) for owner in owners if former in vars(owner)]
         assert any(members[former] is members.get(current) for members in having), former
@@ -83,14 +87,6 @@ def test_an_override_is_called_under_either_name(name, place, monkeypatch):
     if place.startswith("patched"):
         monkeypatch.undo()
         assert explore(cls).states == STATES
-
-
-def test_an_override_of_a_nodes_helper_is_called():
-    class Rejecting(Server):
-        def fits(self, *arguments):
-            return "overridden"
-
-    assert Rejecting.log_matches(None) == "overridden"
 
 
 def test_an_overridden_action_is_one_action_with_the_users_name():

@@ -131,7 +131,7 @@ def test_an_old_counterexample_replays_with_a_note(old_counterexample):
 def test_the_regression_test_of_an_old_counterexample_fails(old_counterexample, tmp_path):
     (tmp_path / "generated.py").write_text(dscheck("replay", old_counterexample, "--as-test").stdout, "utf-8")
     [test] = (value for name, value in runpy.run_path(tmp_path / "generated.py").items() if "test_" in name)
-    with pytest.raises(AssertionError, match="nothing_twice still fails"):
+    with pytest.raises(AssertionError, match="no_duplicates still fails"):
         test()
 
 
@@ -147,7 +147,7 @@ def test_an_old_counterexample_is_followed_in_its_revision(old_counterexample):
     mutant = ("idempotent_receiver", "--mutant", "RemembersInMemory")
     done = dscheck("follow", *mutant, old_counterexample, "--property", "nothing_lost")
     assert (done.exit_code, NOTE in done.output) == (0, True), done.output
-    assert "violates nothing_twice" in dscheck("follow", *mutant, old_counterexample).output
+    assert "violates no_duplicates" in dscheck("follow", *mutant, old_counterexample).output
 
 
 def test_the_documentation_lists_the_required_properties():

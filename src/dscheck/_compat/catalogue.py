@@ -115,7 +115,7 @@ def defines(cls: type, name: str) -> bool:
 
 
 def restore_names(cls: type, is_unrelated: Callable[[type, str], bool]) -> None:
-    """Restore the former method names that a model or node class, and each of its bases, needs.
+    """Restore the former method names that a model class, and each of its bases, needs.
 
     `is_unrelated(cls, name)` says whether a user's member has the current name only by coincidence. Call this
     again before a class is instantiated, because a test may have patched a method, or undone a patch.

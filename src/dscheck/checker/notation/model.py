@@ -161,7 +161,6 @@ class Model(VariableOwner):
                 f"make({kind.__name__}, {count!r}, ...): {count!r} is not a valid number of nodes; write an "
                 f"int from 0 to {_MAX_NODES}"
             )
-        restore_names(kind, is_unrelated)
         return self._require_setup("make").make(match_revision(kind, type(self)), count, prefix)
 
     def remove(self, node: Node) -> None:

@@ -5,11 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Self, cast
 
-from dscheck._compat.catalogue import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.copies import copy_node, restore_nodes
-from dscheck.checker.notation.inheritance import is_unrelated
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.messages import Message
@@ -38,7 +36,6 @@ class Node(Ranked, VariableOwner):
         capture_local_names(cls)
         check_names(cls, Node)
         freeze_class_constants(cls)
-        restore_names(cls, is_unrelated)
         if "__init__" in vars(cls):
             raise ModelError(
                 f"{cls.__name__}.__init__: a node cannot define a constructor; "

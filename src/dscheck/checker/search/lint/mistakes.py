@@ -57,8 +57,7 @@ def find_mistakes(
     """
     if _is_skipped.get():
         return
-    for cls in dict.fromkeys(map(type, [system.model, *system.model.layout.nodes])):
-        yield from describe_namesakes(cls)
+    yield from describe_namesakes(type(system.model))
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
     misannotated = {subject.name for subject in excluded}
