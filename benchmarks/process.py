@@ -1,4 +1,4 @@
-"""Running a command as a subprocess and measuring its resource usage."""
+"""Running a command as a subprocess, measuring its resource usage, and printing the figures."""
 
 from __future__ import annotations
 
@@ -55,6 +55,16 @@ def describe_machine() -> dict[str, Any]:
         "system": platform.platform(),
         "cores": os.cpu_count(),
     }
+
+
+def log(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+def format_row(cells: Sequence[str], widths: Sequence[int]) -> str:
+    """Return a row of a text table: a label, and then right-aligned figures."""
+    figures = (cell.rjust(width) for cell, width in zip(cells[1:], widths[1:], strict=True))
+    return "".join([cells[0].ljust(widths[0]), *figures]).rstrip()
 
 
 def call(command: Sequence[str], folder: Path | None = None) -> str:

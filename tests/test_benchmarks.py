@@ -390,7 +390,7 @@ def test_symbolic_benchmarks_agree_on_state_counts(monkeypatch: pytest.MonkeyPat
 
     comparisons = jobs.suite(quick=True, only=("two_phase_commit", "endings", "orders lost_update", "oxidd"))
     tables = [jobs.run_comparison(comparison, 1, 60, ignore_progress) for comparison in comparisons]
-    assert {result.median.states for result in tables[0].results} == {jobs.commit_states(5)}
+    assert {result.median.states for result in tables[0].results} == {jobs.two_phase_commit_states(5)}
     printed = "\n".join(line for table in tables for line in report.lines(table, 60))
     assert "clusters (ours)" in printed
     assert ("oxidd BDDs" in printed) != ("oxidd skipped: it is not installed" in printed)

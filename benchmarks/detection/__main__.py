@@ -19,7 +19,7 @@ from benchmarks.detection.conforms import section as conforms
 from benchmarks.detection.explore import section as explore
 from benchmarks.detection.follow import section as follow
 from benchmarks.detection.linearizable import section as linearizable
-from benchmarks.detection.outcomes import Report, Trial
+from benchmarks.detection.outcomes import Report, Request, Trial
 from benchmarks.detection.record import section as record
 from benchmarks.detection.verify import section as verify
 from benchmarks.process import BenchmarkError
@@ -76,9 +76,8 @@ def _measure(section: str, names: list[str], args: argparse.Namespace) -> Report
         dscheck = stack.enter_context(CommandLine(args.python))
         baseline = stack.enter_context(CommandLine(args.baseline)) if args.baseline else None
         on_trial = partial(_list_trial, which=args.list)
-        return SECTIONS[section].measure(
-            names, folder, dscheck, baseline, seed=args.seed, quick=args.quick, on_trial=on_trial
-        )
+        request = Request(names, folder, dscheck, baseline, args.seed, args.quick, on_trial)
+        return SECTIONS[section].measure(request)
 
 
 def _list_trial(trial: Trial, which: str | None) -> None:
@@ -97,8 +96,9 @@ def main() -> None:
             report = _measure(section, names, args)
         except (BenchmarkError, OSError) as error:
             sys.exit(str(error))
-        for trial in report.regressions if args.list else ():
-            print(f"holds on the baseline, but now {trial.describe()}")
+        if args.list:
+            for trial in report.regressions:
+                print(f"holds on the baseline, but now {trial.describe()}")
         print(report.markdown)
         is_wrong |= any(trial.outcome.is_wrong for trial in report.trials)
     sys.exit(1 if is_wrong else 0)

@@ -64,6 +64,9 @@ class CommandLine:
             raise BenchmarkError(f"{self.python} gave no reply to: dscheck {' '.join(words)}") from None
         return Reply(words, code, output)
 
+    def version(self) -> str:
+        return self.run("--version").output.split()[-1]
+
     def run_in_new_process(self, *arguments: str) -> Reply:
         """Run a command that starts servers. Several threads may call this at once."""
         process = subprocess.run(

@@ -1,14 +1,15 @@
-"""What a run of a twin came to, and the tables that count it. All sections share these."""
+"""The parts that all sections share: their request, the outcome of each run, and the tables of counts."""
 
 from __future__ import annotations
 
 import shlex
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
+from pathlib import Path
 
-from benchmarks.detection.command_line import Reply
+from benchmarks.detection.command_line import CommandLine, Reply
 
 
 class Outcome(Enum):
@@ -55,6 +56,23 @@ class Trial:
 
 
 @dataclass(frozen=True)
+class Request:
+    """The input of a section."""
+
+    names: Sequence[str]
+    """The selected ones of the section's `NAMES`."""
+    folder: Path
+    """The folder for the files of the twins."""
+    dscheck: CommandLine
+    baseline: CommandLine | None
+    """Another version to compare with."""
+    seed: int
+    quick: bool
+    on_trial: Callable[[Trial], None]
+    """Called after each run of `dscheck`."""
+
+
+@dataclass(frozen=True)
 class Report:
     """The result of a section."""
 
@@ -63,6 +81,12 @@ class Report:
     """The runs of the measured version."""
     regressions: Sequence[Trial]
     """Those of its correct twins that hold on the baseline, and no longer do."""
+
+
+def find_regressions(before: Iterable[Trial], now: Iterable[Trial]) -> list[Trial]:
+    """Given the runs of the same twins on two versions, return those that held before and no longer do."""
+    pairs = zip(before, now, strict=True)
+    return [new for old, new in pairs if old.outcome is Outcome.HOLDS and new.reply.code != 0]
 
 
 def format_table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:

@@ -15,7 +15,7 @@ from benchmarks.explore.peers.spin import Spin
 from benchmarks.explore.peers.stateright import Stateright
 from benchmarks.explore.peers.tlc import Tlc
 from benchmarks.explore.suite import suite
-from benchmarks.process import BenchmarkError
+from benchmarks.process import BenchmarkError, log
 
 
 def _parse_arguments() -> argparse.Namespace:
@@ -28,7 +28,8 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--tlc", type=Path, metavar="JAR", help="tla2tools.jar, to include TLC (slow)")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write every figure of every run")
     args = parser.parse_args()
-    args.runs = args.runs if args.runs is not None else 1 if args.quick else 3
+    if args.runs is None:
+        args.runs = 1 if args.quick else 3
     if args.runs < 1:
         parser.error("--runs must be at least 1")
     if args.json is not None and not args.json.absolute().parent.is_dir():
@@ -38,10 +39,6 @@ def _parse_arguments() -> argparse.Namespace:
     return args
 
 
-def _log(text: str) -> None:
-    print(text, file=sys.stderr, flush=True)
-
-
 def main() -> None:
     """Run all benchmarks before printing, so that no figure is shown if the checkers disagree."""
     args = _parse_arguments()
@@ -49,11 +46,11 @@ def main() -> None:
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             peers: list[Peer] = [Spin(folder), Stateright(), Tlc(folder, args.tlc and args.tlc.absolute())]
-            _log("looking for the other checkers; the first time, Cargo takes minutes to build Stateright")
+            log("looking for the other checkers; the first time, Cargo takes minutes to build Stateright")
             environment = report.describe_environment(peers)
             comparisons = suite(args.quick, args.only, peers)
             outcomes = [
-                report.Outcome(comparison, run_comparison(comparison, args.runs, _log))
+                report.Outcome(comparison, run_comparison(comparison, args.runs, log))
                 for comparison in comparisons
             ]
     except BenchmarkError as error:

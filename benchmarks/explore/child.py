@@ -40,7 +40,7 @@ def _search(job: Job) -> dict[str, int | None]:
     module_name, _, name = job["model"].partition(":")
     module = import_module(module_name) if "." in module_name else models.module(module_name)
     model = getattr(module, name)(**job["params"])
-    before = _read_resident_bytes()
+    before = read_resident_bytes()
     result = explore(model, **{"symmetry": "off", **job["options"]})
     if result.verdict is not Verdict.HOLDS:
         sys.exit(f"unexpected verdict: {result.sentence()}")
@@ -54,7 +54,7 @@ def _search(job: Job) -> dict[str, int | None]:
     }
 
 
-def _read_resident_bytes() -> int:
+def read_resident_bytes() -> int:
     """Return the current resident memory, or without /proc the peak so far, which is hardly more."""
     statm = Path("/proc/self/statm")
     if statm.exists():

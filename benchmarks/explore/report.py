@@ -6,16 +6,25 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Final
 
-from benchmarks import process
 from benchmarks.explore.comparison import CheckerResult, Comparison
 from benchmarks.explore.peers.peer import Peer
 from benchmarks.explore.targets import TARGETS, Target
+from benchmarks.process import describe_machine, format_row
 
 SCHEMA: Final = "dscheck.benchmarks.explore/2"
 
 _COLUMNS: Final = (
-    *("", "states", "CPU s", "spread", "x first", "wall s", "states/CPU s"),
-    *("peak MB", "B/state", "Python calls", "load"),
+    "",
+    "states",
+    "CPU s",
+    "spread",
+    "x first",
+    "wall s",
+    "states/CPU s",
+    "peak MB",
+    "B/state",
+    "Python calls",
+    "load",
 )
 _WIDTHS: Final = (40, 11, 7, 7, 8, 7, 13, 8, 8, 13, 6)
 
@@ -33,7 +42,7 @@ def describe_environment(peers: Sequence[Peer]) -> dict[str, Any]:
     missing = {peer.name: peer.missing() for peer in peers}
     notes = {peer.name: f"is missing: {missing[peer.name]}" for peer in peers if missing[peer.name]}
     return {
-        **process.describe_machine(),
+        **describe_machine(),
         "peers": {peer.name: notes.get(peer.name) or peer.version() for peer in peers},
     }
 
@@ -43,12 +52,12 @@ def format_report(environment: Mapping[str, Any], runs: int, outcomes: Sequence[
     yield from (f"{name}: {version}" for name, version in environment["peers"].items())
     yield f"Medians of {runs} alternating runs. x first: CPU time relative to the benchmark's first row."
     yield ""
-    yield _format_row(_COLUMNS)
+    yield format_row(_COLUMNS, _WIDTHS)
     for outcome in outcomes:
         yield ""
         yield f"{outcome.comparison.name}: {outcome.comparison.job}"
         first = outcome.results[0]
-        yield from (_format_row(_format_cells(result, first)) for result in outcome.results)
+        yield from (format_row(_format_cells(result, first), _WIDTHS) for result in outcome.results)
         for result in outcome.results:
             if result.facts.visited not in (None, result.facts.states):
                 yield f"  reduced: {result.name} visited {result.facts.visited:,} of these states"
@@ -121,14 +130,6 @@ def _format_cells(result: CheckerResult, first: CheckerResult) -> tuple[str, ...
     )
 
 
-def _format_row(cells: Sequence[str]) -> str:
-    name, *numbers = (
-        f"{cell:{'<' if column == 0 else '>'}{width}}"
-        for column, (cell, width) in enumerate(zip(cells, _WIDTHS, strict=True))
-    )
-    return "".join([name, *numbers]).rstrip()
-
-
 def _by_name(outcomes: Sequence[Outcome]) -> dict[str, dict[str, CheckerResult]]:
     return {
         outcome.comparison.name: {result.name: result for result in outcome.results} for outcome in outcomes
@@ -140,8 +141,10 @@ def _target_lines(outcomes: Sequence[Outcome]) -> Iterator[str]:
     yield f"{'targets':<58}{'target':>22}{'measured':>16}"
     for target in TARGETS:
         figure = target.measured(results)
-        measured = "not measured" if figure is None else target.template.format(figure)
-        verdict = "" if figure is None else "met" if target.is_met(figure) else "MISSED"
+        measured, verdict = "not measured", ""
+        if figure is not None:
+            measured = target.template.format(figure)
+            verdict = "met" if target.is_met(figure) else "MISSED"
         label = f"{target.benchmark}: {target.description}"
         row = f"  {label:<56}{target.limit_text:>22}{measured:>16}  {verdict}"
         yield row.rstrip()

@@ -7,7 +7,7 @@ import json
 import sys
 from pathlib import Path
 
-from benchmarks.process import BenchmarkError, describe_machine
+from benchmarks.process import BenchmarkError, describe_machine, log
 from benchmarks.symbolic.jobs import run_comparison, suite
 from benchmarks.symbolic.report import header, lines, to_json
 
@@ -27,10 +27,6 @@ def _parse_arguments() -> argparse.Namespace:
     return args
 
 
-def _log(text: str) -> None:
-    print(text, file=sys.stderr, flush=True)
-
-
 def main() -> None:
     """Run and print the comparisons one by one. Differing state counts end the run."""
     args = _parse_arguments()
@@ -40,7 +36,7 @@ def main() -> None:
         comparisons = suite(args.quick, args.only)
         print(*header(environment), sep="\n", flush=True)
         for comparison in comparisons:
-            tables.append(run_comparison(comparison, args.runs, args.limit, _log))
+            tables.append(run_comparison(comparison, args.runs, args.limit, log))
             print(*lines(tables[-1], args.limit), sep="\n", flush=True)
     except BenchmarkError as error:
         sys.exit(str(error))

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
 from statistics import median
 from typing import Any, Final
 
+from benchmarks.explore.comparison import Logger
+from benchmarks.explore.spaces import two_phase_commit_states
 from benchmarks.process import BenchmarkError, measure
 from benchmarks.symbolic.orders import NAMES
 
@@ -85,7 +87,6 @@ _HUGE: Final = {"plain_raft terms=1 requests=2": 12_077_045_476, "plain_raft ter
 
 FULL: Final = {
     "commit": (20, 50, 100),
-    "commit_with_properties": (20, 50, 100),
     "engines": (
         ("two_phase_commit:TwoPhaseCommit", {"nodes": 9}),
         ("raft:Raft", {"terms": 1, "requests": 1}),
@@ -115,7 +116,6 @@ FULL: Final = {
 }
 QUICK: Final = {
     "commit": (5,),
-    "commit_with_properties": (5,),
     "engines": (("raft:Raft", {"nodes": 2, "terms": 1}), ("paxos:Paxos", {"ballots": 1})),
     "endings": (("Commit", {"nodes": 4}, ("can_be_over", "is_over"), True),),
     "orders": (
@@ -131,12 +131,6 @@ QUICK: Final = {
 }
 
 
-def commit_states(nodes: int) -> int:
-    """Return the number of states of two-phase commit, in closed form."""
-    states: int = 6**nodes + 4**nodes + 2**nodes
-    return states
-
-
 def suite(quick: bool, only: Sequence[str]) -> list[Comparison]:
     """Return the comparisons whose names start with one of `only`."""
     comparisons = list(_iter_comparisons(QUICK if quick else FULL))
@@ -150,11 +144,13 @@ def suite(quick: bool, only: Sequence[str]) -> list[Comparison]:
 def _iter_comparisons(sizes: Mapping[str, Any]) -> Iterator[Comparison]:
     commit = "two_phase_commit:TwoPhaseCommit"
     for nodes in sizes["commit"]:
-        methods = {f"{SATURATION}, only the states": {**_SYMBOLIC, **_NO_PROPERTIES}}
-        if nodes in sizes["commit_with_properties"]:
-            methods[f"{SATURATION}, {ALL_PROPERTIES}"] = _SYMBOLIC
+        methods = {
+            f"{SATURATION}, only the states": {**_SYMBOLIC, **_NO_PROPERTIES},
+            f"{SATURATION}, {ALL_PROPERTIES}": _SYMBOLIC,
+        }
         params = {"nodes": nodes}
-        yield Comparison(_name("two_phase_commit", params), commit, params, methods, commit_states(nodes))
+        states = two_phase_commit_states(nodes)
+        yield Comparison(_name("two_phase_commit", params), commit, params, methods, states)
     for model, params in sizes["engines"]:
         yield _compare_engines(model, params)
     for model, params, properties, is_small in sizes["endings"]:
@@ -215,9 +211,6 @@ def compare_with_oxidd(model: str, params: Mapping[str, int]) -> Comparison:
 def _name(*parts: Any) -> str:
     *names, params = parts
     return " ".join([*filter(None, names), *(f"{key}={value}" for key, value in params.items())])
-
-
-Logger = Callable[[str], None]
 
 
 def run_comparison(comparison: Comparison, rounds: int, limit: float, log: Logger) -> Table:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any, Final
 
+from benchmarks.process import format_row
 from benchmarks.symbolic.jobs import MethodResult, Table
 
 SCHEMA: Final = "dscheck.benchmarks.symbolic/1"
@@ -22,14 +23,14 @@ def header(environment: Mapping[str, Any]) -> Iterator[str]:
     yield "CPU s: the search only, without Python's start-up."
     yield "nodes: in the diagram of the reachable states. all nodes: allocated by the end, live or not."
     yield ""
-    yield _format_row(_COLUMNS)
+    yield format_row(_COLUMNS, _WIDTHS)
 
 
 def lines(table: Table, limit: float) -> Iterator[str]:
     """Yield the rows of one comparison."""
     yield ""
     yield table.comparison.name
-    yield from (_format_row(_format_cells(result, limit)) for result in table.results)
+    yield from (format_row(_format_cells(result, limit), _WIDTHS) for result in table.results)
     yield from (f"  {note}" for note in table.comparison.absent)
     if table.comparison.unequal:
         yield f"  not equal: {table.comparison.unequal}"
@@ -78,9 +79,3 @@ def _format_number(number: int | None) -> str:
     if number is None:
         return ""
     return f"{number:,}" if number < _SCIENTIFIC_THRESHOLD else f"{number:.4e}"
-
-
-def _format_row(cells: Sequence[str]) -> str:
-    name, *numbers = cells
-    row = "".join(f"{cell:>{width}}" for cell, width in zip(numbers, _WIDTHS[1:], strict=True))
-    return f"{name:<{_WIDTHS[0]}}{row}".rstrip()

@@ -38,11 +38,7 @@ def _parse_arguments() -> argparse.Namespace:
 def _run(job: Job, runs: int, program: Path | None, folder: Path) -> report.Figure:
     """Measure a job. Porcupine, if available, checks the same history once."""
     others = job.references()
-    file = folder / f"{job.name}.rows"
-    if program is not None and job.porcupine:
-        peers.export(job.name, file)
     measurements: list[dict[str, Any]] = []
-    peer_results: list[str] = []
     for _ in range(runs):
         printed, _cost = measure([sys.executable, "-m", "benchmarks.verify.child", job.name])
         measurements.append(json.loads(printed))
@@ -50,11 +46,11 @@ def _run(job: Job, runs: int, program: Path | None, folder: Path) -> report.Figu
             raise BenchmarkError(
                 f"{job.name}: the verdict is {measurements[-1]['verdict']}, but {job.expected} was expected"
             )
-        if file.exists() and len(peer_results) < 1:
-            peer_output = peers.run_porcupine(program, "rows", [file]) if program else {}
-            peer_results.append(f"{peer_output['cpu']:.3f} s, {next(iter(peer_output['verdicts'].values()))}")
-    if peer_results:
-        others["Porcupine"] = peer_results[0]
+    if program is not None and job.porcupine:
+        file = folder / f"{job.name}.rows"
+        peers.export(job.name, file)
+        output = peers.run_porcupine(program, "rows", [file])
+        others["Porcupine"] = f"{output['cpu']:.3f} s, {next(iter(output['verdicts'].values()))}"
     return report.Figure(
         name=job.name,
         what=job.description,

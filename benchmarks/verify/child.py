@@ -11,17 +11,8 @@ import sys
 from pathlib import Path
 from time import perf_counter, process_time
 
+from benchmarks.explore.child import read_resident_bytes
 from benchmarks.verify.jobs import JOBS, format_rows
-
-
-def _read_resident_bytes() -> int:
-    """Return the current resident memory (Linux only)."""
-    pages = int(Path("/proc/self/statm").read_text("ascii").split()[1])
-    return pages * resource.getpagesize()
-
-
-def _read_peak_bytes() -> int:
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
 
 
 def main() -> None:
@@ -30,20 +21,12 @@ def main() -> None:
     if len(sys.argv) > 2:
         Path(sys.argv[2]).write_text("\n".join(format_rows(history)) + "\n", "utf-8")
         return
-    before = _read_resident_bytes()
+    before = read_resident_bytes()
     cpu, wall = process_time(), perf_counter()
     verdict = check()
     spent = {"cpu": process_time() - cpu, "wall": perf_counter() - wall}
-    print(
-        json.dumps(
-            {
-                "verdict": verdict,
-                **spent,
-                "bytes": max(_read_peak_bytes() - before, 0),
-                "peak": _read_peak_bytes(),
-            }
-        )
-    )
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
+    print(json.dumps({"verdict": verdict, **spent, "bytes": max(peak - before, 0), "peak": peak}))
 
 
 if __name__ == "__main__":

@@ -102,6 +102,3 @@ def _make_stale(
         if old:
             results[row] = min(old)
             return
-
-
-__all__ = ["registers"]

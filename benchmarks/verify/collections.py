@@ -21,14 +21,8 @@ FUNCTIONS: Final = {
 
 
 def history(kind: str, operations: int, *, clients: int = 20, seed: int = 1) -> History:
-    """Generate a linearizable history of a collection."""
-    return _history(_columns(kind, operations, seed), FUNCTIONS[kind], clients, seed, kind)
-
-
-def _history(
-    columns: dict[str, np.ndarray], functions: tuple[str, ...], clients: int, seed: int, kind: str
-) -> History:
-    """Turn a sequential execution into a history, with a random interval around each operation."""
+    """Generate a linearizable history: a sequential execution, with a random interval around each call."""
+    columns = _columns(kind, operations, seed)
     count = len(columns["function"])
     rng = np.random.default_rng(seed)
     moment = np.arange(count, dtype=np.float64)
@@ -46,7 +40,7 @@ def _history(
         result=columns["result"][order],
         invoked=invoked,
         returned=returned,
-        functions=functions,
+        functions=FUNCTIONS[kind],
         values=Values(),
         line=np.arange(1, count + 1),
         hints={"datatype": kind},
@@ -65,11 +59,12 @@ def _columns(kind: str, count: int, seed: int) -> dict[str, np.ndarray]:
         new = int(value[row])
         if function[row] == 1:
             argument[row] = new
-            heappush(heap, -new) if kind == "priority-queue" else items.append(new)
+            if kind == "priority-queue":
+                heappush(heap, -new)
+            else:
+                items.append(new)
         elif heap:
-            result[row] = -(heappop(heap) if function[row] == 2 else heap[0])
-        elif items and function[row] == 2:
-            result[row] = items.popleft() if kind == "queue" else items.pop()
+            result[row] = -heappop(heap)
         elif items:
-            result[row] = items[0] if kind == "queue" else items[-1]
+            result[row] = items.popleft() if kind == "queue" else items.pop()
     return {"function": function, "key": np.full(count, NIL), "argument": argument, "result": result}

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import random
+from dataclasses import replace
 
 import numpy as np
 
-from dscheck.histories.history import APPEND, OK, READ, History, MicroOperations
+from benchmarks.verify.registers import build_history
+from dscheck.histories.history import APPEND, READ, History, MicroOperations
 from dscheck.histories.values import COMPOUND, LIST, NIL, Values
 
 
@@ -26,7 +28,7 @@ def serializable(
     """
     rng = random.Random(seed)
     values = Values()
-    codes: dict[tuple[int, int], int] = {}
+    codes: dict[int, int] = {}
     lengths = [0] * keys
     names = list(range(keys))
     offsets, kind, key, value = [0], [], [], []
@@ -43,36 +45,39 @@ def serializable(
                 length = lengths[slot]
                 if index >= victim >= 0 and length > 1:
                     length, victim = length - 1, -1
-                record = (READ, names[slot], _encode_list(values, codes, names[slot], length))
+                record = (READ, names[slot], _encode_list(values, codes, length))
             kind.append(record[0])
             key.append(record[1])
             value.append(record[2])
         offsets.append(len(kind))
-    return _history(values, np.array(offsets), (kind, key, value), transactions, clients, rng)
+    process = np.array([rng.randrange(clients) for _ in range(transactions)], np.int64)
+    began, ended = _choose_intervals(process, clients)
+    micro = MicroOperations(np.array(offsets), np.array(kind, np.uint8), np.array(key), np.array(value))
+    return replace(
+        build_history(process, began, ended, micro),
+        values=values,
+        begin_stamp=None,
+        commit_stamp=None,
+        name=f"{transactions} transactions on lists",
+        hints={"datatype": "list-append"},
+    )
 
 
-def _encode_list(values: Values, codes: dict[tuple[int, int], int], key: int, length: int) -> int:
+def _encode_list(values: Values, codes: dict[int, int], length: int) -> int:
     """Return the value code of [1, ..., length], which is the same for every key."""
     if length == 0:
         return NIL
-    if (0, length) not in codes:
-        codes[0, length] = COMPOUND + len(values.kinds)
+    if length not in codes:
+        codes[length] = COMPOUND + len(values.kinds)
         values.kinds.append(LIST)
         values.items.extend(range(1, length + 1))
         values.offsets.append(len(values.items))
-    return codes[0, length]
+    return codes[length]
 
 
-def _history(
-    values: Values,
-    offsets: np.ndarray,
-    micro: tuple[list[int], list[int], list[int]],
-    transactions: int,
-    clients: int,
-    rng: random.Random,
-) -> History:
+def _choose_intervals(process: np.ndarray, clients: int) -> tuple[np.ndarray, np.ndarray]:
     """Give each transaction an interval around its serial position, without overlaps within a client."""
-    process = np.array([rng.randrange(clients) for _ in range(transactions)], np.int64)
+    transactions = len(process)
     order = np.lexsort((np.arange(transactions), process))
     before = np.full(transactions, -1.0)
     after = np.full(transactions, float(transactions))
@@ -82,29 +87,4 @@ def _history(
     after[order[:-1][same]] = middle[same]
     began = np.maximum(before + 0.1, np.arange(transactions) - clients / 2)
     ended = np.minimum(after - 0.1, np.arange(transactions) + clients / 2)
-    rank = np.empty(2 * transactions, np.int64)
-    rank[np.argsort(np.concatenate([began, ended]), kind="stable")] = np.arange(2 * transactions)
-    rows = np.argsort(rank[:transactions])
-    sizes = np.diff(offsets)[rows]
-    starts = np.concatenate([[0], np.cumsum(sizes)])
-    places = np.repeat(offsets[:-1][rows] - starts[:-1], sizes) + np.arange(starts[-1])
-    kind, key, value = (np.array(column)[places] for column in micro)
-    nothing = np.full(transactions, NIL)
-    return History(
-        process=process[rows],
-        function=np.zeros(transactions, np.uint16),
-        outcome=np.full(transactions, OK, np.uint8),
-        key=nothing,
-        argument=nothing,
-        result=nothing,
-        invoked=rank[:transactions][rows],
-        returned=rank[transactions:][rows],
-        functions=("txn",),
-        values=values,
-        line=np.arange(1, transactions + 1),
-        micro=MicroOperations(
-            starts.astype(np.int64), kind.astype(np.uint8), key.astype(np.int64), value.astype(np.int64)
-        ),
-        name=f"{transactions} transactions on lists",
-        hints={"datatype": "list-append"},
-    )
+    return began, ended

@@ -73,7 +73,8 @@ def execute_serially(
     first = np.concatenate([[True], key[order][1:] != key[order][:-1]])
     start = np.maximum.accumulate(np.where(first, np.arange(count), 0))
     value[order] = np.where(last >= start, value[order][np.maximum(last, 0)], NIL)
-    return build_history(process=process, offsets=offsets, kind=kind, key=key, value=value, sessions=sessions)
+    invoked, returned = _choose_intervals(process, sessions)
+    return build_history(process, invoked, returned, MicroOperations(offsets, kind, key, value))
 
 
 def _keys(rng: np.random.Generator, count: int, keys: int, skew: float) -> np.ndarray:
@@ -83,19 +84,8 @@ def _keys(rng: np.random.Generator, count: int, keys: int, skew: float) -> np.nd
     return np.searchsorted(np.cumsum(weights / weights.sum()), rng.random(count)).astype(np.int64)
 
 
-def build_history(
-    *,
-    process: np.ndarray,
-    offsets: np.ndarray,
-    kind: np.ndarray,
-    key: np.ndarray,
-    value: np.ndarray,
-    sessions: int,
-) -> History:
-    """Build a history from transactions in serial order.
-
-    Each transaction's interval extends halfway to the previous and to the next transaction of its session.
-    """
+def _choose_intervals(process: np.ndarray, sessions: int) -> tuple[np.ndarray, np.ndarray]:
+    """Return the start and end of each transaction: halfway to the previous and next one of its session."""
     count = len(process)
     order = np.lexsort((np.arange(count), process))
     same = process[order][1:] == process[order][:-1]
@@ -114,11 +104,19 @@ def build_history(
     )
     invoked, returned = np.empty(count), np.empty(count)
     invoked[order], returned[order] = begin, end
+    return invoked, returned
+
+
+def build_history(
+    process: np.ndarray, invoked: np.ndarray, returned: np.ndarray, micro: MicroOperations
+) -> History:
+    """Build a history from transactions in serial order, each with the times of its start and end."""
+    count = len(process)
     rank = np.empty(2 * count, np.int64)
     rank[np.argsort(np.concatenate([invoked, returned]), kind="stable")] = np.arange(2 * count)
     rows = np.argsort(rank[:count])
-    lengths = np.diff(offsets)[rows]
-    inside = np.repeat(offsets[:-1][rows], lengths) + _ramp(lengths)
+    lengths = np.diff(micro.offsets)[rows]
+    inside = np.repeat(micro.offsets[:-1][rows], lengths) + _ramp(lengths)
     nothing = np.full(count, NIL)
     return History(
         process=process[rows].astype(np.int64),
@@ -136,9 +134,9 @@ def build_history(
         commit_stamp=2 * rows + 1,
         micro=MicroOperations(
             offsets=np.concatenate([[0], np.cumsum(lengths)]).astype(np.int64),
-            kind=kind[inside],
-            key=key[inside].astype(np.int64),
-            value=value[inside],
+            kind=micro.kind[inside],
+            key=micro.key[inside].astype(np.int64),
+            value=micro.value[inside],
         ),
     )
 

@@ -62,10 +62,7 @@ def to_json(environment: Mapping[str, Any], figures: Sequence[Figure]) -> dict[s
     return {
         "schema": SCHEMA,
         **environment,
-        "figures": [
-            {**{name: getattr(figure, name) for name in figure.__dataclass_fields__}, "met": figure.is_met}
-            for figure in figures
-        ],
+        "figures": [{**vars(figure), "met": figure.is_met} for figure in figures],
     }
 
 

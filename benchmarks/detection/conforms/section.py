@@ -12,7 +12,7 @@ from typing import Final
 
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.conforms.changes import find_changing_params, is_compared_in_full
-from benchmarks.detection.outcomes import Outcome, Report, Trial, format_table
+from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, find_regressions, format_table
 from dscheck.checker import catalogue
 
 NAMES: Final = tuple(catalogue.names())
@@ -72,34 +72,24 @@ def _count(version: str, trials: Sequence[ConformanceTrial]) -> list[object]:
     return [version, *(counts[outcome] for outcome in Outcome), f"{median(times):.1f} ({max(times):.1f})"]
 
 
-def measure(
-    names: Sequence[str],
-    folder: Path,
-    dscheck: CommandLine,
-    baseline: CommandLine | None,
-    *,
-    seed: int,
-    quick: bool,
-    on_trial: Callable[[Trial], None],
-) -> Report:
+def measure(request: Request) -> Report:
     """The catalogue is the input, so there are no files and no seed."""
-    candidates = [case for name in names for case in list_cases(name, quick=quick)]
+    candidates = [case for name in request.names for case in list_cases(name, quick=request.quick)]
     cases = [case for case in candidates if case.is_known]
-    trials = run_cases(cases, dscheck, on_trial)
+    trials = run_cases(cases, request.dscheck, request.on_trial)
     rows, regressions = [_count("this version", trials)], []
-    if baseline:
-        before = run_cases(cases, baseline, lambda _: None)
-        rows.insert(0, _count(baseline.run("--version").output.split()[-1], before))
-        regressions = [
-            new
-            for old, new in zip(before, trials, strict=True)
-            if old.outcome is Outcome.HOLDS and new.reply.code
-        ]
-    mutants = sum(len(catalogue.model_class(name).mutants[: 1 if quick else None]) for name in names)
+    if request.baseline:
+        before = run_cases(cases, request.baseline, lambda _: None)
+        rows.insert(0, _count(request.baseline.version(), before))
+        regressions = find_regressions(before, trials)
+    mutants = sum(
+        len(catalogue.model_class(name).mutants[: 1 if request.quick else None]) for name in request.names
+    )
     changed = sum(case.buggy for case in cases)
     table = format_table(["version", *(outcome.value for outcome in Outcome), "CPU s of a pass"], rows)
-    summary = f"{changed} of {mutants} mutants of {len(names)} models change behaviour."
-    if unknown := run_cases([case for case in candidates if not case.is_known], dscheck, lambda _: None):
+    summary = f"{changed} of {mutants} mutants of {len(request.names)} models change behaviour."
+    unknown_cases = [case for case in candidates if not case.is_known]
+    if unknown := run_cases(unknown_cases, request.dscheck, lambda _: None):
         passed = [
             ":".join(trial.reply.arguments[:2]) for trial in unknown if trial.outcome is not Outcome.FOUND
         ]

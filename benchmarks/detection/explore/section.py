@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product
 from pathlib import Path
@@ -13,7 +13,7 @@ from typing import Final
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.explore.models import PROTOCOLS, generate_model
 from benchmarks.detection.explore.slips import GROUPS, LOGIC, SLIPS
-from benchmarks.detection.outcomes import Outcome, Report, Trial, format_table
+from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, find_regressions, format_table
 
 NAMES: Final = tuple(SLIPS)
 PAIRS: Final = 4
@@ -84,29 +84,18 @@ def _count(version: str, cases: Sequence[Case], trials: Sequence[ModelTrial]) ->
             yield [version + group, kinds or "", len(members), *(counts[one] for one in REACTIONS)]
 
 
-def measure(
-    names: Sequence[str],
-    folder: Path,
-    dscheck: CommandLine,
-    baseline: CommandLine | None,
-    *,
-    seed: int,
-    quick: bool,
-    on_trial: Callable[[Trial], None],
-) -> Report:
-    cases = [case for name in names for case in write_cases(name, folder, seed, quick=quick)]
+def measure(request: Request) -> Report:
+    cases: list[Case] = []
+    for name in request.names:
+        cases += write_cases(name, request.folder, request.seed, quick=request.quick)
     trials = []
     for case in cases:
-        trials.append(run_case(case, dscheck))
-        on_trial(trials[-1])
+        trials.append(run_case(case, request.dscheck))
+        request.on_trial(trials[-1])
     rows, regressions = list(_count("", cases, trials)), []
-    if baseline:
-        version = baseline.run("--version").output.split()[-1]
-        before = [run_case(case, baseline) for case in cases]
+    if request.baseline:
+        version = request.baseline.version()
+        before = [run_case(case, request.baseline) for case in cases]
         rows = [*_count(f"{version}, ", cases, before), *rows]
-        regressions = [
-            new
-            for old, new in zip(before, trials, strict=True)
-            if old.outcome is Outcome.HOLDS and new.reply.code != 0
-        ]
+        regressions = find_regressions(before, trials)
     return Report(format_table(["slips", "kinds", "models", *REACTIONS], rows), trials, regressions)

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Final
 
-from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.follow.shapes import SHAPES
-from benchmarks.detection.outcomes import Outcome, Report, Trial, format_table
+from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, find_regressions, format_table
 
 if TYPE_CHECKING:
     from benchmarks.detection.follow.reference import Event
@@ -106,31 +104,23 @@ def _count(label: str, trials: Sequence[Trial]) -> list[object]:
     ]
 
 
-def measure(
-    names: Sequence[str],
-    folder: Path,
-    dscheck: CommandLine,
-    baseline: CommandLine | None,
-    *,
-    seed: int,
-    quick: bool,
-    on_trial: Callable[[Trial], None],
-) -> Report:
-    twins = list(generate_twins(seed, quick=quick))
+def measure(request: Request) -> Report:
+    twins = list(generate_twins(request.seed, quick=request.quick))
     rows, trials, regressions = [], [], []
-    for shape in names:
+    for shape in request.names:
         now, before = [], []
         for twin in twins:
-            random = Random(f"{seed} {shape} {twin.name}")
-            arguments = SHAPES[shape](twin.events, twin.original, folder / shape / twin.name, random)
-            now.append(Trial(twin.is_forbidden, dscheck.run("follow", twin.model, *arguments)))
-            on_trial(now[-1])
-            if baseline:
-                before.append(Trial(twin.is_forbidden, baseline.run("follow", twin.model, *arguments)))
-                if before[-1].outcome is Outcome.HOLDS and now[-1].reply.code != 0:
-                    regressions.append(now[-1])
-        if baseline and any(trial.reply.code != 2 for trial in before):  # 2: it lacks the option
-            rows.append(_count(f"{baseline.run('--version').output.split()[-1]}, `{shape}`", before))
+            random = Random(f"{request.seed} {shape} {twin.name}")
+            arguments = SHAPES[shape](twin.events, twin.original, request.folder / shape / twin.name, random)
+            now.append(Trial(twin.is_forbidden, request.dscheck.run("follow", twin.model, *arguments)))
+            request.on_trial(now[-1])
+            if request.baseline:
+                reply = request.baseline.run("follow", twin.model, *arguments)
+                before.append(Trial(twin.is_forbidden, reply))
+        if request.baseline:
+            regressions += find_regressions(before, now)
+            if any(trial.reply.code != 2 for trial in before):  # 2: it lacks the option
+                rows.append(_count(f"{request.baseline.version()}, `{shape}`", before))
         rows.append(_count(f"`{shape}`", now))
         trials += now
     head = ["shape", "forbidden: found", "no verdict", "missed", "allowed: fits", "no verdict", "false alarm"]

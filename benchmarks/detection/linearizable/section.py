@@ -15,7 +15,15 @@ from typing import Final
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.linearizable.classes import generate_twins
 from benchmarks.detection.linearizable.kinds import KINDS
-from benchmarks.detection.outcomes import Outcome, Report, Trial, format_share, format_table
+from benchmarks.detection.outcomes import (
+    Outcome,
+    Report,
+    Request,
+    Trial,
+    find_regressions,
+    format_share,
+    format_table,
+)
 
 STANDARD: Final = {
     "threading": "Semaphore(2) BoundedSemaphore(2) Event() Condition() Barrier(2)",
@@ -125,27 +133,16 @@ def _count(version: str, cases: Sequence[Case], runs: Sequence[list[ClassTrial]]
         ]
 
 
-def measure(
-    names: Sequence[str],
-    folder: Path,
-    dscheck: CommandLine,
-    baseline: CommandLine | None,
-    *,
-    seed: int,
-    quick: bool,
-    on_trial: Callable[[Trial], None],
-) -> Report:
-    cases = [case for name in names for case in write_cases(name, folder, seed, quick=quick)]
-    runs = _run_cases(cases, dscheck, on_trial)
+def measure(request: Request) -> Report:
+    cases: list[Case] = []
+    for name in request.names:
+        cases += write_cases(name, request.folder, request.seed, quick=request.quick)
+    runs = _run_cases(cases, request.dscheck, request.on_trial)
     rows, regressions = list(_count("", cases, runs)), []
-    if baseline:
-        version = baseline.run("--version").output.split()[-1]
-        before = _run_cases(cases, baseline, lambda _: None)
+    if request.baseline:
+        version = request.baseline.version()
+        before = _run_cases(cases, request.baseline, lambda _: None)
         rows = [*_count(f"{version}, ", cases, before), *rows]
-        regressions = [
-            new[0]
-            for old, new in zip(before, runs, strict=True)
-            if old[0].outcome is Outcome.HOLDS and new[0].reply.code != 0
-        ]
+        regressions = find_regressions((trials[0] for trials in before), (trials[0] for trials in runs))
     head = ["clients", *(outcome.value for outcome in Outcome), "same output twice", "CPU s of a pass"]
     return Report(format_table(head, rows), [trial for trials in runs for trial in trials], regressions)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from itertools import product
@@ -14,7 +14,7 @@ from statistics import median
 from typing import Final
 
 from benchmarks.detection.command_line import CommandLine
-from benchmarks.detection.outcomes import Outcome, Report, Trial, format_counts, format_table
+from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, format_counts, format_table
 from benchmarks.process import BenchmarkError
 
 FAULTS: Final = {
@@ -151,26 +151,17 @@ def _group(prefix: str, cases: Sequence[Case], trials: Sequence[Trial]) -> dict[
     return groups
 
 
-def measure(
-    names: Sequence[str],
-    folder: Path,
-    dscheck: CommandLine,
-    baseline: CommandLine | None,
-    *,
-    seed: int,
-    quick: bool,
-    on_trial: Callable[[Trial], None],
-) -> Report:
-    cases = list_cases([name for name in names if name in FAULTS], seed, quick=quick)
+def measure(request: Request) -> Report:
+    cases = list_cases([name for name in request.names if name in FAULTS], request.seed, quick=request.quick)
     trials = []
-    for trial in _run_cases(cases, folder, dscheck):
+    for trial in _run_cases(cases, request.folder, request.dscheck):
         trials.append(trial)
-        on_trial(trial)
-    groups, regressions, versions = _group("", cases, trials), [], {"measured": dscheck}
-    if baseline:
-        version = baseline.run("--version").output.split()[-1]
-        versions = {version: baseline, **versions}
-        before = list(_run_cases(cases, folder / "baseline", baseline))
+        request.on_trial(trial)
+    groups, regressions, versions = _group("", cases, trials), [], {"measured": request.dscheck}
+    if request.baseline:
+        version = request.baseline.version()
+        versions = {version: request.baseline, **versions}
+        before = list(_run_cases(cases, request.folder / "baseline", request.baseline))
         groups = _group(f"{version}, ", cases, before) | groups
         regressions = [
             new
@@ -178,6 +169,6 @@ def measure(
             if case.bug is None and old.outcome is Outcome.HOLDS and new.reply.code != 0
         ]
     tables = [format_counts(groups)] if cases else []
-    if DURATION in names:
-        tables.append(_format_durations(versions, folder, seed, quick=quick))
+    if DURATION in request.names:
+        tables.append(_format_durations(versions, request.folder, request.seed, quick=request.quick))
     return Report("\n\n".join(tables), trials, regressions)

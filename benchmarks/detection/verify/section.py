@@ -9,7 +9,15 @@ from random import Random
 from typing import Final
 
 from benchmarks.detection.command_line import CommandLine, Reply
-from benchmarks.detection.outcomes import Outcome, Report, Trial, format_counts, format_share, format_table
+from benchmarks.detection.outcomes import (
+    Outcome,
+    Report,
+    Request,
+    Trial,
+    format_counts,
+    format_share,
+    format_table,
+)
 from benchmarks.detection.verify.rows import IRRELEVANT
 from benchmarks.detection.verify.shape import Shape
 from benchmarks.detection.verify.shapes import SHAPES
@@ -121,26 +129,19 @@ def _find_regressions(cases: Sequence[Case], before: list[Trials], now: list[Tri
     ]
 
 
-def measure(
-    names: Sequence[str],
-    folder: Path,
-    dscheck: CommandLine,
-    baseline: CommandLine | None,
-    *,
-    seed: int,
-    quick: bool,
-    on_trial: Callable[[Trial], None],
-) -> Report:
-    cases = [case for name in names for case in write_cases(SHAPES[name], folder, seed, quick=quick)]
+def measure(request: Request) -> Report:
+    cases: list[Case] = []
+    for name in request.names:
+        cases += write_cases(SHAPES[name], request.folder, request.seed, quick=request.quick)
     results = []
-    for trials in _run_cases(cases, dscheck):
+    for trials in _run_cases(cases, request.dscheck):
         results.append(trials)
         for trial in trials.values():
-            on_trial(trial)
+            request.on_trial(trial)
     versions, regressions, remarks = {"": results}, [], []
-    if baseline:
-        version = baseline.run("--version").output.split()[-1]
-        before = list(_run_cases(cases, baseline))
+    if request.baseline:
+        version = request.baseline.version()
+        before = list(_run_cases(cases, request.baseline))
         versions = {f"{version}, ": before} | versions
         regressions = _find_regressions(cases, before, results)
         remarks = [

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
+
+from benchmarks.explore.promela import format_options
 
 _TEXT: Final = """\
 /* {nodes} philosophers, each with a fork to the left of the same number. */
@@ -30,12 +31,8 @@ _OPTIONS: Final = (
 
 
 def text(nodes: int) -> str:
-    return _TEXT.format(nodes=nodes, options="\n".join(_options(nodes)))
-
-
-def _options(nodes: int) -> Iterator[str]:
+    steps = []
     for p in range(nodes):
         before, after = (p - 1) % nodes, (p + 1) % nodes
-        for option in _OPTIONS:
-            filled = option.format(p=p, left=p, right=before, before=before, after=after)
-            yield f"    :: d_step {{ {filled} }}"
+        steps += [option.format(p=p, left=p, right=before, before=before, after=after) for option in _OPTIONS]
+    return _TEXT.format(nodes=nodes, options=format_options(steps))

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
+
+from benchmarks.explore.promela import format_options
 
 _TEXT: Final = """\
 /* {nodes} stations; messages go from each to the one below it.  A bid for station i is i + 1; the notice that
@@ -50,12 +51,7 @@ _OPTIONS: Final = (
 def text(nodes: int) -> str:
     """Return the source. A link holds at most one bid per station and the election notice."""
     one_leader = " && ".join(f"(leader[{s}] == 0 || leader[{s}] == l)" for s in range(nodes))
-    return _TEXT.format(
-        nodes=nodes, capacity=nodes + 1, one_leader=one_leader, options="\n".join(_options(nodes))
+    steps = (
+        option.format(s=s, below=(s - 1) % nodes, nodes=nodes) for s in range(nodes) for option in _OPTIONS
     )
-
-
-def _options(nodes: int) -> Iterator[str]:
-    for s in range(nodes):
-        for option in _OPTIONS:
-            yield f"    :: d_step {{ {option.format(s=s, below=(s - 1) % nodes, nodes=nodes)} }}"
+    return _TEXT.format(nodes=nodes, capacity=nodes + 1, one_leader=one_leader, options=format_options(steps))

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
+
+from benchmarks.explore.promela import format_options
 
 _TEXT: Final = """\
 /* {clients} clients.  Each has one message in flight, to or from it, until it is done.  A client's
@@ -33,10 +34,5 @@ _OPTIONS: Final = (
 
 
 def text(clients: int) -> str:
-    return _TEXT.format(clients=clients, options="\n".join(_options(clients)))
-
-
-def _options(clients: int) -> Iterator[str]:
-    for c in range(clients):
-        for option in _OPTIONS:
-            yield f"    :: d_step {{ {option.format(c=c)} }}"
+    steps = (option.format(c=c) for c in range(clients) for option in _OPTIONS)
+    return _TEXT.format(clients=clients, options=format_options(steps))

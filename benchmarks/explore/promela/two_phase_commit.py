@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
+
+from benchmarks.explore.promela import format_options
 
 _TEXT: Final = """\
 /* Two-phase commit with {nodes} resource managers.  Messages are never removed, so one bit says whether a
@@ -43,16 +44,11 @@ _OPTIONS: Final = (
 
 def text(nodes: int) -> str:
     rms = range(nodes)
+    steps = (option.format(rm=rm) for rm in rms for option in _OPTIONS)
     return _TEXT.format(
         nodes=nodes,
         someone_committed=" || ".join(f"rm[{rm}] == committed" for rm in rms),
         someone_aborted=" || ".join(f"rm[{rm}] == aborted" for rm in rms),
         everyone_counted=" && ".join(f"counted[{rm}]" for rm in rms),
-        options="\n".join(_options(nodes)),
+        options=format_options(steps),
     )
-
-
-def _options(nodes: int) -> Iterator[str]:
-    for rm in range(nodes):
-        for option in _OPTIONS:
-            yield f"    :: d_step {{ {option.format(rm=rm)} }}"
