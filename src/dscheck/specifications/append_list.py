@@ -7,7 +7,6 @@ from typing import Any
 from dscheck.specifications.collection import CollectionSpecification
 from dscheck.specifications.equality import same
 from dscheck.specifications.functions import reader, writer
-from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call
 
 
@@ -26,6 +25,3 @@ class AppendList(CollectionSpecification):
             return (*state, call.argument)
         matches = call.result is UNKNOWN or same(() if call.result is None else call.result, state)
         return state if matches else REFUSED
-
-    def describe(self, state: Any) -> str:
-        return format_elements(state)

@@ -44,3 +44,12 @@ class CollectionSpecification(Specification):
     def make_state(self, elements: tuple[Any, ...]) -> Hashable:
         """Return the canonical state with these elements."""
         return elements
+
+    def describe(self, state: Any) -> str:
+        return format_elements(state)
+
+
+def format_elements(state: Any) -> str:
+    """Format a sequence as `[1 2 3]`, a single element without brackets, and none as `empty`."""
+    inside = " ".join(map(repr, state))
+    return f"[{inside}]" if len(state) > 1 else inside or "empty"

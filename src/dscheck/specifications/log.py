@@ -7,9 +7,9 @@ from itertools import pairwise
 from typing import Any
 
 from dscheck.common.errors import DscheckError
+from dscheck.specifications.collection import format_elements
 from dscheck.specifications.equality import same
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, writer
-from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification, format_literal
 
 

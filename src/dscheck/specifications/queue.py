@@ -58,9 +58,6 @@ class FifoQueue(CollectionSpecification):
     def is_pure(self, call: Call) -> bool:
         return call.function == "peek" or (call.function == "dequeue" and call.result is None)
 
-    def describe(self, state: Any) -> str:
-        return format_elements(state)
-
 
 class UnorderedQueue(CollectionSpecification):
     """A multiset.
@@ -88,9 +85,6 @@ class UnorderedQueue(CollectionSpecification):
 
     def is_pure(self, call: Call) -> bool:
         return call.function == "dequeue" and call.result is None
-
-    def describe(self, state: Any) -> str:
-        return format_elements(state)
 
 
 class TotalQueue(UnorderedQueue):
@@ -160,15 +154,6 @@ class PriorityQueue(CollectionSpecification):
     def is_pure(self, call: Call) -> bool:
         return call.function == "peek" or (call.function == "poll" and call.result is None)
 
-    def describe(self, state: Any) -> str:
-        return format_elements(state)
-
 
 def _rank(element: Any) -> tuple[Any, str]:
     return element, type(element).__name__
-
-
-def format_elements(state: Any) -> str:
-    """Format a sequence as `[1 2 3]`, a single element without brackets, and none as `empty`."""
-    inside = " ".join(map(repr, state))
-    return f"[{inside}]" if len(state) > 1 else inside or "empty"

@@ -8,7 +8,6 @@ from typing import Any
 from dscheck.specifications.collection import CollectionSpecification
 from dscheck.specifications.equality import sort_canonically, typed_key
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
-from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call
 
 
@@ -58,9 +57,6 @@ class Set(CollectionSpecification):
 
     def is_pure(self, call: Call) -> bool:
         return call.function in self.pure or call.result is False
-
-    def describe(self, state: Any) -> str:
-        return format_elements(state)
 
 
 def _matches_elements(result: Any, state: tuple[Any, ...]) -> bool:

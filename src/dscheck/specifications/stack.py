@@ -6,7 +6,6 @@ from typing import Any
 
 from dscheck.specifications.collection import CollectionSpecification
 from dscheck.specifications.functions import reader, taker, writer
-from dscheck.specifications.queue import format_elements
 from dscheck.specifications.specification import REFUSED, Call, require_element
 
 
@@ -29,9 +28,6 @@ class Stack(CollectionSpecification):
 
     def is_pure(self, call: Call) -> bool:
         return call.function == "peek" or (call.function == "pop" and call.result is None)
-
-    def describe(self, state: Any) -> str:
-        return format_elements(state)
 
 
 class Deque(CollectionSpecification):
@@ -66,6 +62,3 @@ class Deque(CollectionSpecification):
     def is_pure(self, call: Call) -> bool:
         action = call.function.split("_")[0]
         return action == "peek" or (action == "pop" and call.result is None)
-
-    def describe(self, state: Any) -> str:
-        return format_elements(state)

@@ -44,9 +44,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     summaries = [summary] if isinstance(summary, str) else []
     summaries += getattr(item, _COLLECTED, ())
     if summaries and call.when == "call" and not call.excinfo:
-        result.get_result().dscheck_summary = "\n".join(
-            dict.fromkeys(summaries)
-        )  # pytest-xdist sends it along
+        # pytest-xdist sends the attributes of a report to the main process
+        result.get_result().dscheck_summary = "\n".join(dict.fromkeys(summaries))
     folder = item.config.getoption("dscheck_pages")
     outcome = getattr(call.excinfo.value, "outcome", None) if folder and call.excinfo else None
     if outcome is not None and hasattr(outcome, "to_html"):

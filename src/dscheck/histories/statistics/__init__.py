@@ -4,7 +4,6 @@
 #
 #   measures    the result types
 #   over_time   concurrency, throughput and latency per time slice
-#   load        operations per key
 #   measuring   computes all statistics of a history
 #   charts      SVG charts
 #   page        the content of the HTML page

@@ -107,10 +107,8 @@ def _build_account(schedule: Schedule, runs: Sequence[Sequence[Execution]], leve
     """Count the transactions by outcome, and report the executions that tested nothing."""
     executions = [execution for run in runs for execution in run]
     total = len({number for number, _ in schedule.steps}) * len(executions)
-    committed, refused = (
-        sum(len(execution.committed) for execution in executions),
-        sum(len(execution.aborted_transactions) for execution in executions),
-    )
+    committed = sum(len(execution.committed) for execution in executions)
+    refused = sum(len(execution.aborted_transactions) for execution in executions)
     parts = {"committed": committed, "refused": refused, "rolled back": total - committed - refused}
     reasons = (
         () if any(map(schedule.shows_anomaly, executions)) else map(schedule.explain_vacuity, executions)

@@ -116,9 +116,9 @@ def build_resets(packet: bytes) -> tuple[bytes, ...]:
         return ()
     source, target, sequence, acknowledgement = struct.unpack("!HHII", tcp[:12])
     forward, reverse = packet[12:20], packet[16:20] + packet[12:16]
-    return _build_reset(forward, source, target, sequence, acknowledgement), _build_reset(
-        reverse, target, source, acknowledgement, sequence
-    )
+    to_receiver = _build_reset(forward, source, target, sequence, acknowledgement)
+    to_sender = _build_reset(reverse, target, source, acknowledgement, sequence)
+    return to_receiver, to_sender
 
 
 def _build_reset(addresses: bytes, *fields: int) -> bytes:

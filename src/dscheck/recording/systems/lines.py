@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import socket
 from abc import abstractmethod
 from collections.abc import Sequence
 from contextlib import closing, suppress
@@ -14,7 +13,7 @@ from typing import Any, ClassVar, Final
 from dscheck._compat import aliases
 from dscheck.recording.processes import Server, find_free_port, wait_until
 from dscheck.recording.systems.consumer import Consumer
-from dscheck.recording.systems.system import NoEffect, NotLeader, System, open_connection
+from dscheck.recording.systems.system import NoEffect, NotLeader, SocketSession, System, open_connection
 
 _NOT_LEADER: Final = re.compile("leader|primary|master|follower|redirect", re.IGNORECASE)
 """A word in a refusal that makes the client try another node."""
@@ -89,18 +88,13 @@ class JsonLinesSystem(System):
         return replies.index(True) if None not in replies and replies.count(True) == 1 else None
 
 
-class JsonLinesSession(Consumer):
+class JsonLinesSession(SocketSession, Consumer):
     """A connection to one node: `run("write", 3, 17)`."""
 
     errors = (OSError, ValueError)
 
     def __init__(self, system: JsonLinesSystem, node: int) -> None:
         self._system, self._node = system, node
-        self._socket: socket.socket | None = None
-
-    @property
-    def is_open(self) -> bool:
-        return self._socket is not None
 
     def run(self, statement: str, *values: Any) -> Any:
         if self._socket is None:
@@ -127,12 +121,6 @@ class JsonLinesSession(Consumer):
             if name in (node, *addresses):
                 return node
         return None
-
-    def close(self) -> None:
-        if self._socket is not None:
-            self._reader.close()
-            self._socket.close()
-        self._socket = None
 
     def read(self, key: int) -> int | None:
         value: int | None = self.run(self._system.levels[self._system.level], key)

@@ -408,4 +408,22 @@ class Session(ABC):
         raise NotImplementedError
 
 
+class SocketSession(Session):
+    """A session on one TCP connection. A subclass sets `_socket` and `_reader` when it connects."""
+
+    _socket: Any = None
+    _reader: Any
+    """The result of the socket's `makefile`."""
+
+    @property
+    def is_open(self) -> bool:
+        return self._socket is not None
+
+    def close(self) -> None:
+        if self._socket is not None:
+            self._reader.close()
+            self._socket.close()
+        self._socket = None
+
+
 aliases.names(__name__, {"connected": "open_connection", "PATIENCE": "REQUEST_TIMEOUT_SECONDS"})

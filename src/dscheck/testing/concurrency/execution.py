@@ -404,11 +404,9 @@ class ProgramRun:
         elif cancellations and isinstance(error, asyncio.CancelledError | TimeoutError):
             record.was_cancelled, record.outcome_text = True, "was cancelled"
         else:
-            record.error, record.outcome, record.outcome_text = (
-                error,
-                type(error).__qualname__,
-                f"raised {error!r}",
-            )
+            record.error = error
+            record.outcome = type(error).__qualname__
+            record.outcome_text = f"raised {error!r}"
         record.completed, record.end_time = next(self._events), clock.now
         record.choice_count = len(self.scheduler.choices.option_counts)
         clock.note_progress()

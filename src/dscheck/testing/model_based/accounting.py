@@ -91,10 +91,8 @@ def _find_missed_share(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
     if missed := share.total - share.covered:
         reason, remedy = f"beyond the budget of {plural(cover.budget, 'step')}", _raise_budget()
         if not cover.is_out_of_budget and options.length is not None:
-            reason, remedy = (
-                f"more than {plural(options.length, 'step')} deep",
-                f"raise {format_option('steps')}",
-            )
+            reason = f"more than {plural(options.length, 'step')} deep"
+            remedy = f"raise {format_option('steps')}"
         yield Omission(plural(missed, share.kind.removesuffix("s")), missed, reason, remedy)
     if not share.is_total_exact:
         report = cover.search.first.report

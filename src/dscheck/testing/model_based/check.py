@@ -28,10 +28,8 @@ def check_conformance(
     Raises:
         ProtocolError: If the adapter is invalid. The message ends with the run that showed it.
     """
-    cover, comparison = (
-        Cover(walker, replace(options, guards=driver.guards)),
-        Comparison(walker, driver),
-    )
+    cover = Cover(walker, replace(options, guards=driver.guards))
+    comparison = Comparison(walker, driver)
 
     def compare(walk: Walk) -> Mismatch | None:
         cover.add(walk)

@@ -48,10 +48,8 @@ class LineProcess:
                 f"; write ./{command[0]}" if os.sep not in command[0] and os.path.isfile(command[0]) else ""
             )
             raise DscheckError(f"cannot start {command[0]}: {error.strerror}{advice}") from error
-        self._stdin, self._stdout = (
-            cast(IO[bytes], self._process.stdin),
-            cast(IO[bytes], self._process.stdout),
-        )
+        self._stdin = cast(IO[bytes], self._process.stdin)
+        self._stdout = cast(IO[bytes], self._process.stdout)
         os.set_blocking(self._stdin.fileno(), False)
 
     def exchange(self, line: bytes, timeout: float) -> bytes:

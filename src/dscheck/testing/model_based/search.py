@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Search
 from dscheck.checker.rules.instances import STEPS
+from dscheck.checker.rules.slot import trim_state
 from dscheck.common.errors import ModelError
-from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk, make_state_key
+from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
@@ -45,7 +46,7 @@ class Round:
     def learn(self, misses: list[tuple[int, list[int], list[int]]]) -> None:
         walker = self._walker
         for tree, values, _ in misses:
-            state = make_state_key(values)
+            state = trim_state(values)
             for footprint in walker.paths.find(tree, state):
                 walker.system.add_footprint(tree, footprint)
             if walker.system.instances[tree].kind in STEPS:
@@ -78,12 +79,12 @@ class Round:
         return self._start_depth + bisect_right(self._level_ends, index)
 
     def get_state(self, index: int) -> StateKey:
-        return make_state_key(self._search.state(index))
+        return trim_state(self._search.state(index))
 
     def walk_to(self, index: int) -> Walk:
         """Return a walk to a stored state, which is a shortest one from the starts of this search."""
         (_, _, start), *path = self._search.path(index)
-        return self._walker.extend_by_path(self._starts[make_state_key(start)], path)
+        return self._walker.extend_by_path(self._starts[trim_state(start)], path)
 
     def find_paths(self) -> dict[Call, int]:
         """Return the paths that this search was the first to meet, each with a nearest state that has it."""

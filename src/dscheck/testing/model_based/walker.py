@@ -20,13 +20,25 @@ from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.compiled_model import hidden_state_error
 from dscheck.checker.rules.instances import STEPS, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.slot import trim_state
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.from_engine import build_trace, read_variables
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.notation.messages import Message
     from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.checker.rules.slot import Observation, State
+    from dscheck.checker.traces.trace import Trace
+
+FAULTS: Final = ("crash", "restart", "lose", "duplicate", "partition", "heal")
+_CACHED_STATES: Final = 4096
+
+Guard = Literal["action", "receive", "choice"]
+"""What a method may refuse: an action, a message that can arrive, or some choices of an enabled step."""
+StateKey = tuple[int, ...]
+"""A state without its trailing zeros, so that it stays equal when the model gets more slots."""
 
 
 @dataclass(slots=True)
@@ -78,29 +90,6 @@ class PathCache:
 
     def _reject(self, tree: int) -> NoReturn:
         raise hidden_state_error(self._system.instances[tree], "it read other variables than before")
-
-
-if TYPE_CHECKING:
-    from dscheck._engine import Step as EngineStep
-    from dscheck.checker.notation.messages import Message
-    from dscheck.checker.rules.runs.footprint import Footprint
-    from dscheck.checker.rules.slot import State
-    from dscheck.checker.traces.trace import Trace
-
-FAULTS: Final = ("crash", "restart", "lose", "duplicate", "partition", "heal")
-_CACHED_STATES: Final = 4096
-
-Guard = Literal["action", "receive", "choice"]
-"""What a method may refuse: an action, a message that can arrive, or some choices of an enabled step."""
-StateKey = tuple[int, ...]
-"""A state without its trailing zeros, so that it stays equal when the model gets more slots."""
-
-
-def make_state_key(state: State) -> StateKey:
-    end = len(state)
-    while end and not state[end - 1]:
-        end -= 1
-    return tuple(state[:end])
 
 
 @dataclass(frozen=True, eq=False)
@@ -163,7 +152,7 @@ class ModelWalker:
         """`faults` are those that may occur; None allows all that the model enables."""
         self.model, self.faults = model, FAULTS if faults is None else faults
         self.system = System(model, properties=(), only=self._is_allowed)
-        self.initial = [make_state_key(state) for state in self.system.initial]
+        self.initial = [trim_state(state) for state in self.system.initial]
         self.methods = [one.name for kind in ("action", "receive") for one in model.declared(kind)]
         """The names of all actions and handlers."""
         self._bounds = self.system.trees("bound")
@@ -230,7 +219,7 @@ class ModelWalker:
         return all(self.paths.find(tree, state)[0].leaf > 0 for tree in self._bounds)
 
     def apply(self, state: StateKey, call: Call) -> StateKey:
-        return make_state_key(self.system.encoding.slots.apply(state, *call.footprint.effects))
+        return trim_state(self.system.encoding.slots.apply(state, *call.footprint.effects))
 
     # -- walks
 

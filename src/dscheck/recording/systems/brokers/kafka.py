@@ -49,10 +49,8 @@ class Kafka(System):
 
     def start(self) -> None:
         require_supported(self.version())  # an older one may not start
-        hosts, jvm = (
-            self.network.hosts,
-            [*build_java_command(find_server_jar().with_name("*")), "-Dlog4j2.level=INFO"],
-        )
+        hosts = self.network.hosts
+        jvm = [*build_java_command(find_server_jar().with_name("*")), "-Dlog4j2.level=INFO"]
         self.ports = [find_free_port() for _ in hosts]
         voters = [f"{host.address}:{find_free_port()}" for host in hosts]
         for node, host in enumerate(hosts):

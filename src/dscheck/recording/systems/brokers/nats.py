@@ -14,7 +14,7 @@ from dscheck.recording.processes import Server, find_free_port
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
-from dscheck.recording.systems.system import NoEffect, System, open_connection
+from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
 
 _STREAM: Final = "dscheck"
 _WORKERS: Final = "workers"
@@ -105,19 +105,14 @@ class Nats(System):
         return int(leaders.pop().removeprefix("node-")) - 1
 
 
-class NatsSession(Consumer):
+class NatsSession(SocketSession, Consumer):
     """A connection to one node. `run("value.3", 17)` publishes a message and returns the reply."""
 
     errors = (OSError, ValueError)
 
     def __init__(self, host: Host, port: int, is_direct: bool) -> None:
         self._host, self._port, self._is_direct = host, port, is_direct
-        self._socket: Any = None
         self._request_count = 0
-
-    @property
-    def is_open(self) -> bool:
-        return self._socket is not None
 
     def connect(self) -> dict[str, Any]:
         """Connect, and return the node's INFO message."""
@@ -128,12 +123,6 @@ class NatsSession(Consumer):
         options = json.dumps({"verbose": False, "headers": True, "no_responders": True})
         self._socket.sendall(f"CONNECT {options}\r\n".encode())
         return info
-
-    def close(self) -> None:
-        if self._socket is not None:
-            self._reader.close()
-            self._socket.close()
-        self._socket = None
 
     def run(self, statement: str, *values: Any) -> Any:
         """Publish a value, optionally followed by headers, to the subject `statement`.

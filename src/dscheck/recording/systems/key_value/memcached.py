@@ -11,7 +11,7 @@ from dscheck.recording.processes import Server, find_free_port
 from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
-from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
+from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
 
 
 class Memcached(System):
@@ -49,24 +49,13 @@ class Memcached(System):
         return False
 
 
-class MemcachedSession(Session):
+class MemcachedSession(SocketSession):
     """A text-protocol connection. `run("set 3 0 0 2", 17)` returns the reply's words and any value."""
 
     errors = (OSError, ValueError)
 
     def __init__(self, host: Host, port: int) -> None:
         self._host, self._port = host, port
-        self._socket: Any = None
-
-    @property
-    def is_open(self) -> bool:
-        return self._socket is not None
-
-    def close(self) -> None:
-        if self._socket is not None:
-            self._reader.close()
-            self._socket.close()
-        self._socket = None
 
     def run(self, statement: str, *values: Any) -> list[str]:
         if self._socket is None:

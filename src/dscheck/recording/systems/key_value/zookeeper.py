@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, build_java_command, find_free_port, find_program
 from dscheck.recording.systems.invalid import mark_invalid
-from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
+from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
 
 _JAR_FOLDER: Final = "usr/share/java"
 _MAIN_CLASS: Final = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
@@ -99,23 +99,18 @@ class Rejected(NoEffect):
         self.code = code
 
 
-class ZooKeeperSession(Session):
+class ZooKeeperSession(SocketSession):
     """A connection to one node. `run("getData", "/3", False)` returns the reply without its header."""
 
     errors = (OSError, struct.error)
 
     def __init__(self, host: Host, port: int, is_synced: bool) -> None:
         self._host, self._port, self._is_synced = host, port, is_synced
-        self._socket: Any = None
         self._last_zxid = 0
         """The newest transaction that this client has seen.
 
         Nodes that are further behind reject the client.
         """
-
-    @property
-    def is_open(self) -> bool:
-        return self._socket is not None
 
     def _connect(self) -> None:
         self._socket = open_connection(self._host, self._host.address, self._port)
@@ -125,12 +120,6 @@ class ZooKeeperSession(Session):
         except self.errors as error:
             self.close()
             raise NoEffect("the node is not accepting clients") from error
-
-    def close(self) -> None:
-        if self._socket is not None:
-            self._reader.close()
-            self._socket.close()
-        self._socket = None
 
     def run(self, statement: str, *values: Any) -> bytes:
         if self._socket is None:
