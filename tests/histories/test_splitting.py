@@ -13,8 +13,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.readers import comma_separated, json_rows
 from dscheck.histories.sources import rows as text_tables
-from dscheck.histories.sources import splitting
-from dscheck.histories.sources.encoded_cells import EncodedCells
+from dscheck.histories.sources.column import EncodedCells
 from dscheck.histories.sources.files import read_chunks
 from sampling import scale_count
 
@@ -86,7 +85,7 @@ def test_the_engine_agrees_with_python(
     module: Any, make: Callable[[random.Random], str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     chance, path = random.Random(3), tmp_path / "log"
-    monkeypatch.setattr(splitting, "read_chunks", lambda path: read_chunks(path, chance.randint(1, 200)))
+    monkeypatch.setattr(text_tables, "read_chunks", lambda path: read_chunks(path, chance.randint(1, 200)))
     count, split_count = scale_count(2000), 0
     for _ in range(count):
         text = make(chance)

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import csv
 import re
+from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from itertools import chain, islice
 from pathlib import Path
@@ -21,8 +23,7 @@ from dscheck.histories.formats.columns.mapping import ROLES, assign_roles, is_hi
 from dscheck.histories.normalize.other_lines import IGNORE_FIX, Vocabulary, drop_other_line, refuse_line
 from dscheck.histories.normalize.report import REPEATED_HEADER, Report
 from dscheck.histories.sources.column import Column
-from dscheck.histories.sources.files import read_lines
-from dscheck.histories.sources.splitting import split_file
+from dscheck.histories.sources.files import read_chunks, read_lines
 
 Row = tuple[int, list[str]]
 """A line number and the cells of that line."""
@@ -301,3 +302,26 @@ def _split_bar_line(line: str, bar: str, *, has_border: bool) -> list[str]:
     if "\\|" in line and bar == "|":
         return [cell.strip().replace("\\|", "|") for cell in _UNESCAPED_BAR.split(line)]
     return [cell.strip() for cell in line.split(bar)]
+
+
+class Split(NamedTuple):
+    """The columns of a file."""
+
+    names: list[str]
+    """The names of the fields, if the file is JSON."""
+    columns: list[Column]
+    lines: Sequence[int]
+    set_aside: list[tuple[int, list[str]]]
+    """The line and the cells of each row of CSV that may not be data."""
+
+
+def split_file(path: Path, splitter: TableSplitter) -> Split | None:
+    """Return the columns, or None if the file is malformed or unusual, so that Python has to read it."""
+    with closing(read_chunks(path)) as chunks:
+        table = splitter.finish() if all(map(splitter.feed, chunks)) else None
+    if table is None:
+        return None
+    names, columns, packed_lines, set_aside = table
+    lines = array("q")
+    lines.frombytes(packed_lines)
+    return Split(names, [Column.from_engine(*column) for column in columns], lines, set_aside)

@@ -3,7 +3,7 @@
 use crate::history::reading::table::{Table, hash_bytes};
 use crate::util::hashing::FastMap;
 
-/// The type of a cell. Python's `sources/encoded_cells.py` lists the same numbers.
+/// The type of a cell. Python's `sources/column.py` lists the same numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {

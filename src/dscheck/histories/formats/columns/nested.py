@@ -11,8 +11,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from dscheck.histories.formats.columns.mapping import ROLES, assign_roles
-from dscheck.histories.sources.column import MISSING, Column
-from dscheck.histories.sources.encoded_cells import EncodedCells
+from dscheck.histories.sources.column import MISSING, Column, EncodedCells
 
 _VALUE_HEADERS: Final = {*ROLES["key"], *ROLES["value"]}
 """A map under one of these headers is a value."""

@@ -19,8 +19,7 @@ from dscheck.histories.history import History
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.column import transpose
 from dscheck.histories.sources.json_objects import Object, parse_first_objects, read_objects
-from dscheck.histories.sources.rows import Rows
-from dscheck.histories.sources.splitting import split_file
+from dscheck.histories.sources.rows import Rows, split_file
 from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "json"
