@@ -11,6 +11,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import redirect_stderr
 from functools import cache, partial
+from importlib import import_module
 from inspect import signature
 from random import Random
 from time import process_time
@@ -23,8 +24,6 @@ from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.instances import STEPS
-from dscheck.checker.rules.networks import Channel
-from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
 from dscheck.checker.rules.system import System
 from dscheck.testing import conforms
 
@@ -32,7 +31,12 @@ FAULTS = ("crash", "restart", "lose", "duplicate", "partition", "heal")
 HAS_COVER = "cover" in signature(conforms).parameters
 """Before that, an adapter could not get its initial state or show what it sent."""
 if HAS_COVER:
+    from dscheck.checker.rules.networks import Channel
+    from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
     from dscheck.testing.model_based.walker import PathCache
+else:  # the modules of 0.2.0
+    Channel = import_module(".network", "dscheck.checker.rules").Channel
+    DISABLED = import_module(".footprint", "dscheck.checker.rules").DISABLED
 
 State = tuple[int, ...]
 
@@ -155,10 +159,11 @@ class Adapter:
         return self.allows_message(name, *args)
 
 
-def run(model_name: str, class_name: str, params: str) -> tuple[int, str]:
+def run(model_name: str, class_name: str, params: str, *former_names: str) -> tuple[int, str]:
     """Return an exit code as the command line would, and the output, whose last line is the CPU time."""
     base = model_class(model_name)
-    implementation = next(cls for cls in (base, *base.mutants) if cls.__name__ == class_name)
+    names = (class_name, *former_names)  # an older version knows a renamed mutant by a former name
+    implementation = next(cls for cls in (base, *base.mutants) if cls.__name__ in names)
     if implementation.network != base.network:
         implementation = type(class_name, (implementation,), {"network": base.network})
     model = Machine(base())

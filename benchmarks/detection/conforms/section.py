@@ -13,6 +13,7 @@ from typing import Final
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.conforms.changes import find_changing_params, is_compared_in_full
 from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, find_regressions, format_table
+from dscheck._compat.catalogue import map_class_names
 from dscheck.checker import catalogue
 
 NAMES: Final = tuple(catalogue.names())
@@ -59,9 +60,10 @@ def run_cases(
     trials = []
     with dscheck.start_script(_CHILD, {"PYTHONHASHSEED": "0"}) as child:
         for case in cases:
-            trials.append(
-                ConformanceTrial(case.buggy, child.run(case.model, case.implementation, case.params))
-            )
+            renames = map_class_names(catalogue.model_class(case.model).mutants)
+            former_names = [former for former, current in renames.items() if current == case.implementation]
+            reply = child.run(case.model, case.implementation, case.params, *former_names)
+            trials.append(ConformanceTrial(case.buggy, reply))
             on_trial(trials[-1])
     return trials
 
