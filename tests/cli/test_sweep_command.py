@@ -39,6 +39,7 @@ def test_every_combination_is_searched() -> None:
     ("code", "message", "args"),
     [
         (0, "CommitsOnMajority violates transaction_commit", ["two_phase_commit", "--mutants"]),
+        (0, "every mutant is caught", ["two_phase_commit", "--mutants", "--nodes", "3"]),
         (1, "not caught: CommitsOnMajority", ["two_phase_commit", "--mutants", "--depth", "2"]),
         (1, "Overshoots violates", [f"{FILE}:Overshoots", f"{FILE}:Ladder"]),
         (3, "Raft is undecided", ["raft", "--time", "0.01"]),

@@ -36,7 +36,7 @@ class Request:
             "Checks",
             "text",
             "Check only this level, such as linearizable or postgres:repeatable-read; repeatable.  "
-            "[default: all applicable levels]",
+            "[default: the usual levels of the data type]",
             metavar="LEVEL",
             is_repeatable=True,
         ),

@@ -120,7 +120,7 @@ class Run:
                 self.workload.prepare(session)
                 outcome = self._record_history(database, session, folder / HISTORY_FILE, report)
                 metadata = {
-                    "schema": RUN.schema,
+                    **RUN.header(),
                     "system": version,
                     "nodes": nodes,
                     "network": network.description,

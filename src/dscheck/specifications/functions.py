@@ -189,7 +189,7 @@ def writer(
     result: ResultKind = ResultKind.ACKNOWLEDGEMENT,
     blind: bool = False,
 ) -> Function:
-    """Declare a function that stores its argument."""
+    """Declare a function that stores its argument. `step` gets its result only with another `result`."""
     return Function(name, synonyms, argument=argument, result=result, effect=Effect.WRITE, blind=blind)
 
 

@@ -155,6 +155,8 @@ class SweepTable:
             yield Line("bad", f"mutants not caught: {join_with_and(missed)}")
         if undecided := self._list_uncaught(is_decided=False):
             yield Line("warning", f"mutants not caught, but undecided: {join_with_and(undecided)}")
+        if self.verdict is Verdict.HOLDS and any(cell.is_mutant for cell in self.cells):
+            yield Line("good", "every model holds, and every mutant is caught")
 
     def to_json(self) -> dict[str, Any]:
         """Return each search's arguments and result (as in `explore --json`) as JSON data."""

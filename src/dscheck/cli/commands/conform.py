@@ -121,9 +121,10 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
     its standard output:
 
     \b
-      {"op": "reset", "state": {...}}                               {}
-      {"op": "step", "name": "...", "args": {...}, "choices": []}   {} or {"error": "..."}
-      {"op": "state"}                                               {"state": {...}}
+      {"op": "reset", "state": {...}}   {}
+      {"op": "step", "name": "...", "args": {...}, "choices": []}
+                                        {} or {"error": "..."}
+      {"op": "state"}                   {"state": {...}}
 
     The exit code is 1 if it differs from the model or crashes; then a short run that shows it is printed.
     """

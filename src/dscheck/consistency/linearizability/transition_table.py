@@ -132,9 +132,10 @@ class TransitionTable:
         if not supported.issuperset(names):
             unknown = {names[function] for function, _, _, _ in classes} - supported
             if unknown:
+                known = ", ".join(self.specification.functions) or "none, so list them in `declarations`"
                 raise DscheckError(
                     f"{history.name} has the functions {shorten(', '.join(sorted(unknown)), 400)}, which the "
-                    f"specification {self._name} lacks; it has {', '.join(self.specification.functions)}"
+                    f"specification {self._name} lacks; it has {known}"
                 )
         numbers = []
         for index, (function, argument, result, has_result) in enumerate(classes):

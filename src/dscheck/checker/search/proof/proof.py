@@ -291,7 +291,7 @@ def _format_reachability(proof: Proof) -> str:
     assert base_case is not None, "the base case precedes any CTI"
     states = plural(base_case.states, "state")
     if base_case.is_complete:
-        return f"no: the trace's first state is not among the model's {states}"
+        return f"no: the trace's first state is not among the model's {states}; exclude it with a @lemma"
     return f"unknown: the trace's first state is not among the {states} searched (depth {base_case.depth})"
 
 
