@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import json
 import sqlite3
+from collections.abc import Iterator
 from pathlib import Path
 from time import sleep
 
 import pytest
 
 from command import dscheck
+from dscheck import DscheckError
 from dscheck.cli.commands.matrix import compute_model_rows
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.recording.matrix import execution, table
-from dscheck.recording.matrix.cells import Row
+from dscheck.recording.matrix.cells import Cell, Row
 from dscheck.recording.matrix.report import format_system
 from dscheck.recording.matrix.schedules import SCHEDULES, Execution
 from dscheck.recording.matrix.table import compute_rows
@@ -187,3 +189,17 @@ def test_model_named_for_an_anomaly_shows_it() -> None:
     }
     for model in (SCHEDULES[0].model, *others):
         assert dscheck("explore", *model.split()).exit_code == 1
+
+
+def test_a_system_is_printed_in_full_if_the_next_one_fails(monkeypatch: pytest.MonkeyPatch) -> None:
+    rows = [Row("first", "deferred", tuple(Cell(schedule, "v", "", {}, "") for schedule in SCHEDULES))]
+
+    def compute_once(*_arguments: object, **_options: object) -> Iterator[Row]:
+        if not rows:
+            raise DscheckError("the server did not start")
+        yield rows.pop()
+
+    monkeypatch.setattr("dscheck.cli.commands.matrix.compute_rows", compute_once)
+    result = dscheck("matrix", "sqlite", "sqlite")
+    assert "the server did not start" in result.output
+    assert SCHEDULES[-1].name in result.output

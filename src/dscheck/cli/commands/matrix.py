@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, closing
-from itertools import chain, groupby, product, tee
+from contextlib import closing
+from itertools import groupby, product, tee
 from pathlib import Path
 from typing import Any, Final
 
@@ -69,21 +69,26 @@ def matrix(
     databases = [(kind.identify(url), url) for kind, url in map(resolve_database, systems)]
     for (database, _), level in product(databases, levels):
         database(Path(), level)  # rejects an unsupported level before any test runs
-    with ExitStack() as servers:  # so that they are cleaned up even if printing fails
-        generators = (
-            compute_rows(
-                kind, times, levels, url, allow_vacuous=allow_vacuous, strict=strict, program=program
-            )
-            for kind, url in databases
+    table = Table()
+    if models:
+        table.rows.extend(_show_rows(compute_model_rows(levels), err=use_stderr))
+    for kind, url in databases:
+        rows = compute_rows(
+            kind, times, levels, url, allow_vacuous=allow_vacuous, strict=strict, program=program
         )
-        system_rows = (servers.enter_context(closing(rows)) for rows in generators)
-        rows_to_print, rows_to_keep = tee(chain(compute_model_rows(levels) if models else (), *system_rows))
-        for system, rows in groupby(rows_to_print, lambda row: row.system):
-            show(format_system(system, rows), err=use_stderr)
-        table = Table(list(rows_to_keep))
+        with closing(rows):  # cleans up the server even if printing fails
+            table.rows.extend(_show_rows(rows, err=use_stderr))
     show(format_footer(table.rows), err=use_stderr)
     _outputs.write(table, output_files)
     click.get_current_context().exit(sum_accounts(table.rows).verdict(complete=True).exit_code)
+
+
+def _show_rows(rows: Iterator[Row], *, err: bool) -> list[Row]:
+    """Print the rows as they are computed, under the name of their system, and return them."""
+    rows_to_print, rows_to_keep = tee(rows)
+    for system, system_rows in groupby(rows_to_print, lambda row: row.system):
+        show(format_system(system, system_rows), err=err)
+    return list(rows_to_keep)
 
 
 def compute_model_rows(levels: Sequence[str] = ()) -> Iterator[Row]:
