@@ -74,3 +74,11 @@ def test_unknown_and_wrong_formats_are_rejected(table: Path) -> None:
     result = dscheck("stats", table, "--format", "limo")
     assert result.exit_code == 4
     assert "line 1" in result.stderr
+
+
+def test_commands_without_a_verdict_do_not_advise_allow_vacuous(tmp_path: Path) -> None:
+    file = tmp_path / "unordered.csv"
+    file.write_text("op,key,value\nput,a,1\nget,a,1\n")
+    for result in (dscheck("stats", file), dscheck("convert", file, tmp_path / "out.jsonl")):
+        assert "left out  the order of the rows" in result.output
+        assert "--allow-vacuous" not in result.output

@@ -20,6 +20,7 @@ from dscheck.common import option_names
 from dscheck.common.formatting import plural
 from dscheck.common.mappings import load_mapping
 from dscheck.common.report.text import format_facts
+from dscheck.common.report.tree import Fact
 from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption
@@ -121,7 +122,7 @@ def show_warnings(history: History) -> None:
 
 def format_account(history: History) -> list[Line]:
     """Return what the reader guessed and left out, for the commands that give no verdict."""
-    return list(format_facts(history.account.facts()))
+    return list(format_facts([Fact(title, text, "note") for title, text in history.account.rows()]))
 
 
 @contextmanager
