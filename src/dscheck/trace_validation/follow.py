@@ -162,7 +162,7 @@ def follow(
 def _select_mapping(
     model: Model, mapping: Callable[..., Any] | str | None, options: ReadOptions
 ) -> tuple[Callable[..., Any] | None, ReadOptions]:
-    """Return the mapping, if any, and the options that decide about lines of plain text."""
+    """Return the mapping, if any, and `options` with what the log reader needs to handle non-JSON lines."""
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
     methods = [*model.declared("action"), *model.declared("receive")]
     parameters = {method.name: list(signature(method.function).parameters)[1:] for method in methods}
@@ -187,7 +187,10 @@ def _check_options(options: FollowOptions) -> None:
 
 
 def _group_logs(logs: Sequence[LogSource], sources: Sequence[tuple[str, Source]]) -> dict[str, list[str]]:
-    """Return the names of the files of each run: of each log, or of each entry of the only one."""
+    """Return the file names of each run, for `separate`.
+
+    Each log is one run. If the only log is a folder or an archive, each of its entries is one run.
+    """
     roots = [Path(log) for log in logs if isinstance(log, str | os.PathLike)]
     depth = 1
     if len(logs) == len(roots) == 1 and roots[0].is_file():  # an archive, which may hold just one folder

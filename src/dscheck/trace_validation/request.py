@@ -139,7 +139,7 @@ class Request(FollowOptions):
     time_field: str = ""
     """The field of the time stamps, whether it was given or found."""
     follows_time: bool = False
-    """Whether only events with equal time stamps can be swapped. Otherwise other swaps are counted."""
+    """Whether events must be taken in time order. If not, an event out of order counts as a liberty."""
     counts_copies: bool = False
     """Whether equal messages stay apart, although the model's network would merge them."""
     sends_are_inline: bool = False

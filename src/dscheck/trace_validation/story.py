@@ -144,7 +144,7 @@ class _StorySystem(System):
             not wanted.chosen or "".join(wanted.chosen.split()) == "".join(chosen.split())
         )
         if fits and wanted.follows_gap and not all(step.follows_gap for step in following):
-            fits = run.choose(tuple(_Match)) is _Match.YES  # a later occurrence may be the one
+            fits = run.choose(tuple(_Match)) is _Match.YES  # the story may mean a later occurrence
         faults.require(fits or wanted.follows_gap)
         if fits:
             run.write(self._place, position + 1)

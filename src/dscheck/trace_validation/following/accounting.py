@@ -1,4 +1,7 @@
-"""The account of a followed log: what was compared, and what was not."""
+"""The account of a followed log: what was compared, and what was not.
+
+`goal` is always the last state of the run that fits the whole log, or None if no such run was found.
+"""
 
 from __future__ import annotations
 
@@ -37,6 +40,7 @@ COVERAGE_REASONS: Final = {
 }
 _MAX_FIELDS: Final = 30
 _MAX_SUSPECTS: Final = 5
+"""A suspect is an ignored field that may belong to the model. This many are reported one by one."""
 
 
 def measure_coverage(attempt: Attempt) -> Coverage:
@@ -106,7 +110,10 @@ def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
 
 
 def _find_log_of_unnamed_node(attempt: Attempt) -> str:
-    """Return one of several logs whose name alone shows which node of a class takes its steps."""
+    """Return a log that is named after a node, such as `s1.log`, if no record says which node acts.
+
+    A node that is alone in its class cannot be guessed wrongly, so its log does not count.
+    """
     if len(attempt.logs) < 2 or attempt.reader.files_by_actor:
         return ""
     nodes = attempt.interpreter.variables.nodes

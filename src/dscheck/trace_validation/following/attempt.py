@@ -1,6 +1,7 @@
-"""An attempt to follow the logs, within the limits.
+"""Passes over the logs, within the limits on time and steps.
 
-A first pass takes shortcuts that may lose a valid run. If it finds no run, further passes do without them.
+The first pass takes two shortcuts that may lose a valid run: it tries only one order of concurrent events,
+and it merges equal messages if the model's network does. If it finds no run, further passes drop them.
 """
 
 from __future__ import annotations
@@ -162,6 +163,7 @@ def _has_merged(attempt: Attempt) -> bool:
 
 
 def _sees_network(attempt: Attempt) -> bool:
+    """Return whether the log or the model has looked at the messages in flight."""
     interpreter = attempt.interpreter
     is_logged = (type(attempt.model), "in_flight") in interpreter.variables.compared
     return is_logged or interpreter.context.network.was_inspected
@@ -179,7 +181,11 @@ def _try_all_orders(attempt: Attempt, budget: Budget) -> Attempt:
 
 
 def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
-    """Return `receive` or `lose` if the logs never show such steps, and with them a run may get further."""
+    """Return the kind of unlogged step that may explain a mismatch: "receive", "lose", or "" for none.
+
+    For each kind that the logs never show, a short search may insert such steps as hidden ones. The kind is
+    returned unless that search is refuted at the same event.
+    """
     interpreter = attempt.interpreter
     network = interpreter.context.network
     if attempt.request.hidden is not None or not network.tables or interpreter.first_violation:

@@ -43,10 +43,14 @@ class _Renderer:
         self._results: defaultdict[Callable[[Any], Any], dict[int, Any]] = defaultdict(dict)
         """By function and id of its argument. The states keep the arguments alive."""
         self._sorted: dict[int, list[Any]] = {}
+        """The sorted members of each set, by the id of the cell's value."""
         self._texts: dict[int, str] = {}
-        """The members of sets, and their text, by the id of the cell's value."""
+        """Those members joined as text, by the same id."""
         self._ranks: dict[Cell, dict[int, int]] = {}
-        """The order of each set's members in the last state. Sorting from there needs few comparisons."""
+        """For each set variable, the position of each member (by id) when the set was last sorted.
+
+        A set changes little between states, so sorting from that order needs few comparisons.
+        """
 
     def format(self, cell: Cell, value: Any) -> str:
         if isinstance(cell, Collection) and cell.universe is not None:

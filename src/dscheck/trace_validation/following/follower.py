@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.following.search import DeadEnd
 
 _EARLY_LINES: Final = 200
+"""A restart after this line wastes much work, so the logs are then scanned for further restarts first."""
 _MAX_RESTARTS: Final = 100
 _ROTATION: Final = re.compile(r"(?<=\.)(\w++)(?:\.[0-9]++)?(?:\.gz)?$")
 """The end of a name such as `node.log.2.gz`, with the suffix that it had before it was rotated."""
@@ -79,7 +80,7 @@ def _use_revision(model: Model, request: Request, revision: int) -> tuple[Model,
 
 
 def _scan(attempt: Attempt) -> None:
-    """Apply only the mapping, which finds the next Restart sooner. Errors are reported by the search."""
+    """Map all records without searching, to raise the next `Restart` early. The search reports errors."""
     with suppress(DscheckError):
         for log in attempt.logs:
             for _ in attempt.reader.read(log, name_file=len(attempt.logs) > 1):
@@ -135,7 +136,7 @@ def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
     return next((name for name in cited if (hosts or name in nodes) and name not in actors), "")
 
 
-# -- time stamps that no option names
+# -- time stamps that are detected, without `order_by`
 
 
 def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> tuple[Attempt, Account]:

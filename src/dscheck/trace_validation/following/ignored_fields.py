@@ -1,7 +1,9 @@
-"""Finds the fields that the default mapping ignored, but whose values are those of a part of the model.
+"""Heuristics that find log fields which were ignored only because the model has another name for them.
 
-Such a field would have removed a guess, or been compared with a variable, if it had the model's name. Only
-the first records of each kind are examined.
+The default mapping ignores a field `epoch` if the model calls it `term`, so a wrong log may still fit. To
+report such a field, its values are compared with the guessed arguments and with the parts of the model: its
+variables, choices and message fields. Only the first records of each kind are examined; a kind is an action
+together with the number of ignored fields.
 """
 
 from __future__ import annotations
@@ -34,11 +36,12 @@ _RECORDS_PER_KIND: Final = 40
 _MAX_FIELDS: Final = 40
 _MAX_STATES: Final = 64
 _MIN_AGREEMENT: Final = 0.8
+"""The share of records that counts as "most" in this module."""
 _MIN_RECORDS: Final = 4
 _MIN_UNUSUAL: Final = 3
 """Numbers and flags often agree by accident, so this many agreements must not be on the commonest value."""
 _MIN_EARLY_CHANGES: Final = 5
-"""After a bug, a field and its variable may differ. So many shared changes before it are no accident."""
+"""A bug may make a field and its variable diverge. They still match after this many shared changes."""
 _NUMBER_AT_END: Final = re.compile(r"[0-9]{1,9}$")
 _INTEGER: Final = re.compile(r"-?[0-9]{1,18}")
 _WORD: Final = re.compile(r"[\w-]++")

@@ -93,9 +93,10 @@ def _split_by_field(request: Request) -> tuple[dict[str, Request], Account]:
 
 
 def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop: str) -> Validation:
-    """Return the result of `count` runs, of which `stop` has cut the rest short.
+    """Combine the results of the runs that were followed, out of `count` in all.
 
-    Its place, reasons and trace are those of the first run that does not fit, or else is undecided.
+    `stop` says why the others were not started, and `reading` is the account of splitting the logs. The
+    place, reasons and trace of the result are those of the worst run.
     """
     worst = find_worst(runs)
     fitting = sum(run.verdict is Verdict.HOLDS for run in runs)

@@ -3,6 +3,9 @@
 A few states go through the log together, and merge when they become equal. Further alternatives (more states,
 hidden steps, other orders) wait on a stack, and are tried when all current states have failed. So a log that
 determines its states is streamed, a witness is found early, and a refutation is exhaustive.
+
+A stream is a sequence of events whose order is known, and its head is its next event. A goal is a state at
+the end of the log. States are stored as differences from a shared base; see `semantics/state.py`.
 """
 
 from __future__ import annotations
@@ -48,12 +51,12 @@ class _Option(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """A state that does not depend on the base."""
+    """A state with a copy of all its variables, which stays valid when the shared base changes."""
 
     variables: Cells
     state: State
     in_flight: Sequence[Message] = ()
-    """Only for the goals of a partial search."""
+    """The messages in flight; filled in only for the goals of a search with `until`."""
     unshown: Sequence[Message] = ()
     """The messages of the nodes' last steps that the log has not shown."""
 
@@ -63,6 +66,7 @@ class DeadEnd:
     """An event that no reading could explain."""
 
     progress: int
+    """The number of events that were explained before it."""
     event: Event | None
     """None if the initial states fail."""
     mismatch: Mismatch
@@ -94,6 +98,7 @@ class Search:
         """The untried alternatives, each with the mark to which the base must be undone for them."""
         self._visited: set[tuple[Position, int]] = set()
         self._stream_of: dict[Any, int] = {}
+        """For each node, the first stream with an event that accessed its variables."""
         self._current_stream = self._diagnoses = 0
         self.goals: list[Snapshot] = []
         self.furthest = 0
@@ -235,7 +240,7 @@ class Search:
     def _count_order(
         self, states: list[State], taken: Event | None, enabled: list[tuple[int, Event]]
     ) -> None:
-        """Count an event that was taken while others could have come next."""
+        """Record a liberty in `states` if the time stamps did not force `taken` to come next."""
         assert taken is not None
         others = [get_time(event) for _, event in enabled if event is not taken]
         if min(others) > get_time(taken):

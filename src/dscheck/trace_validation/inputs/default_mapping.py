@@ -47,7 +47,7 @@ def _merge(facts: Iterable[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _remove_path(fields: dict[str, Any], path: str) -> None:
-    """Remove a field, or a nested one. The object around that is replaced by a copy, or removed if empty."""
+    """Remove a field such as `meta.ts`. The enclosing object is replaced by a copy, or removed if empty."""
     outer, _, inner = path.partition(".")
     if path in fields:
         del fields[path]
@@ -67,7 +67,7 @@ class DefaultMapping:
     """Reads the records of one log."""
 
     def __init__(self, interpreter: Interpreter, used_fields: Collection[str]) -> None:
-        """`used_fields` are those that options name. They are never listed as unused."""
+        """`used_fields` hold the time stamp or the id of the run. They are never listed as unused."""
         self._used_fields = used_fields
         self._model, self._steps = interpreter.context.model, interpreter.steps
         self._nodes = interpreter.variables.nodes
@@ -126,7 +126,11 @@ class DefaultMapping:
     def _merge_arguments(
         self, step: str, listed: Any, named: dict[str, Any], rest: dict[str, Any]
     ) -> dict[str, Any]:
-        """Return the arguments by name. A field that contradicts `args` goes back, if it is a variable."""
+        """Merge the arguments in the record's `args` (`listed`) with those in fields of their own (`named`).
+
+        If the two disagree on a name that is also a variable, the field means the variable, and is put back
+        into `rest`, the record's unused fields.
+        """
         given = self._steps.order_arguments(step, listed)
         arguments = dict(zip(self._steps.list_parameters(step), given, strict=False))
         for name, value in named.items():

@@ -86,7 +86,7 @@ def find_mapping(model: type[Model]) -> Callable[..., Any] | None:
 
 
 def bind_mapping(mapping: Callable[..., Any], model: Model) -> Callable[[Any], Any]:
-    """Return a mapping as a function of the record alone, with new notes."""
+    """Return a mapping as a function of the record alone. If it takes notes, they start as an empty dict."""
     count = sum(one.default is one.empty for one in signature(mapping).parameters.values())
     if count not in (1, 2, 3):
         raise LogError("a mapping takes the model, a record, and optionally a dict for its notes")
@@ -133,7 +133,7 @@ class EventReader:
         self.unit_conflict = ""
         """Describes two logs whose time stamps cannot be compared, if there are any."""
         self.first_late_line: Location | None = None
-        """If there are several logs with time stamps that no option names: where one first goes back."""
+        """With several logs and a detected time field: the first line whose time stamp goes back."""
         self.hosts: set[str] = set()
         """The hosts of a ShiViz log, also if the mapping passes over their events."""
         self.descents: Descents | None = None
@@ -200,7 +200,7 @@ class EventReader:
             raise LogError(f"{self.unit_conflict}; convert them to one unit")
 
     def _check_has_run(self, record: Any, readings: Sequence[Reading]) -> None:
-        """Refuse an event without the field that splits the log, but not a fault: all runs share those."""
+        """Raise LogError if an event lacks the field `each`, unless it is a fault, which all runs share."""
         field = self._request.each
         if get_path(record, field) is None and get_step_name(readings[0].action or "") not in _NODE_FAULTS:
             problem = f"the record has no field {field}, so {format_option('each')} cannot find its run"

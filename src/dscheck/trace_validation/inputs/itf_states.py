@@ -162,7 +162,7 @@ def _decode_variant(tag: str, content: Any) -> Any:
 
 
 class ItfMapping:
-    """The readings of states that use the model's names, in any case and after any module's name."""
+    """Maps ITF states to readings. Names are matched ignoring case, underscores and a `module::` prefix."""
 
     def __init__(self, interpreter: Interpreter, default: DefaultMapping) -> None:
         self._model, self._steps, self._default = interpreter.context.model, interpreter.steps, default
@@ -249,6 +249,6 @@ class ItfMapping:
 
 
 def _find_name(written: str, names: list[str]) -> str | None:
-    """Return the name that is written so, or else the only one that differs in case and underscores."""
+    """Return `written` if it is in `names`, or else the only name equal to it up to case and underscores."""
     similar = [written] if written in names else [name for name in names if _fold(name) == _fold(written)]
     return similar[0] if len(similar) == 1 else None

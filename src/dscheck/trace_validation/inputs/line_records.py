@@ -31,7 +31,7 @@ class LineRecord(dict[str, Any]):
 
 
 class Prefix(str):
-    """The text before a line's JSON. It may contain values, but is none itself."""
+    """The text before a line's JSON. It is searched for values, but never compared as a whole."""
 
     __slots__ = ()
 
@@ -51,9 +51,9 @@ class _ObservedRecord(dict[str, Any]):
 
 
 def reads_field(mapping: Callable[[Any], Any], name: str, value: Any) -> bool:
-    """Return whether a mapping looks at the only field of a record, or else is meant for other records."""
+    """Call a mapping on the record `{name: value}`, and return whether it accessed that field."""
     record = _ObservedRecord({name: value})
-    with suppress(Exception):  # an error after it has read the field comes again, with its place
+    with suppress(Exception):  # a real error recurs when the log is read, and is reported then
         for _ in mapping(record):  # it may be a generator
             pass
     return record.was_read

@@ -140,6 +140,7 @@ class Log(RecordReader):
         return self._keeps_plain_lines
 
     def _is_read(self, name: str, value: Any) -> bool:
+        """Return whether the user's mapping accesses a field of this name."""
         return self._options.reads_field is not None and self._options.reads_field(name, value)
 
 
@@ -148,7 +149,7 @@ class Excerpt(NamedTuple):
 
     records: Sequence[Record]
     line_count: int
-    """That of the whole log."""
+    """The number of lines of the whole log."""
 
 
 class _ExcerptLog(Log):

@@ -28,7 +28,7 @@ class TraceRecord(NamedTuple):
     in_flight: frozenset[str]
     params: Mapping[str, Any]
     revision: int | None = None
-    """That of the catalogue model, when the trace was saved."""
+    """The revision that the catalogue model had when the trace was saved."""
 
 
 def list_saved_records(saved: Mapping[str, Any], source: str) -> Iterator[tuple[int, TraceRecord]]:

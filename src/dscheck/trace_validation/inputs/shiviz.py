@@ -98,7 +98,7 @@ def list_shiviz_records(text: str, report: Report) -> Iterator[Record]:
 
 
 def _read_header(lines: Sequence[str]) -> tuple[re.Pattern[str], re.Pattern[str] | None, int]:
-    """Return the expression of an event, that between executions, and the number of the header's lines."""
+    """Return the pattern of an event, the pattern that separates executions, and the header's line count."""
     if not _is_header(lines[0]):
         return _compile(_choose_order(lines), 1), None, 0
     pattern = _compile(lines[0], 1)

@@ -117,9 +117,11 @@ def get_time(event: Event) -> Time:
 
 
 def _sort_by_time(events: Sequence[Event]) -> list[list[Event]]:
-    """Sort the events of one log. Those with equal times keep their order, unless time goes back in between.
+    """Sort the events of one log by time, into one or more chains that each have a known order.
 
-    Then they may come from files that were concatenated, and are put into different chains.
+    A log may be several files concatenated, so a new section starts wherever time goes back. Events with
+    equal times keep their order within a section. Between sections their order is unknown, so they go into
+    different chains.
     """
     numbered, section = [], 0
     for index, event in enumerate(events):

@@ -141,7 +141,10 @@ def find_zone_name(value: Any) -> str:
 
 
 def may_wrap_around(times_by_log: Sequence[Sequence[Time]], period: int) -> bool:
-    """Return whether times that repeat go back, or have a gap, by more than half of their period."""
+    """Return whether times without a full date seem to pass midnight or New Year.
+
+    The sign of this is a gap, or a step back within one log, of more than half the `period`.
+    """
     in_order = sorted(map(int, chain.from_iterable(times_by_log)))
     gaps = (later - earlier for earlier, later in pairwise(in_order))
     descents = (earlier - later for times in times_by_log for earlier, later in pairwise(map(int, times)))
@@ -230,7 +233,7 @@ class Descents:
     def note(self, record: Any, line: int) -> None:
         if type(value := get_path(record, self.field)) is not type(self.last):
             return
-        if isinstance(value, Mapping) or value < self.last:  # texts are parsed only then
+        if isinstance(value, Mapping) or value < self.last:  # parse only if the raw values may go back
             time, earlier = read_time(value), read_time(self.last)
             if time is not None and earlier is not None and time < earlier:
                 self.count, self.first_line = self.count + 1, self.first_line or line

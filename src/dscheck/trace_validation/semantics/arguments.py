@@ -42,7 +42,11 @@ class Parameter:
             self._found = {(type(member), member): [member] for member in listed}
 
     def find(self, step: str, logged: Any, printed: str | None) -> Sequence[Any]:
-        """Return the values that match a logged argument, or else its text in a label, or else all."""
+        """Return the values that this parameter may have in a logged step.
+
+        `logged` is the argument in the record, or `...` if there is none. In that case `printed`, its text in
+        a label such as `vote(s1)`, is used. If both are missing, every value is possible.
+        """
         if logged is ... and printed is not None:
             logged = printed if self._members is not None else _parse_printed(printed)
         if self._members is None:

@@ -1,7 +1,7 @@
 """Direct execution of a model's methods on one state.
 
-A search records footprints because it can reuse them in many states. Along a log, values such as counters
-keep growing, so a footprint would hardly ever apply again.
+The model checker records what each run reads and writes (its footprint), to reuse it in other states. Along a
+log, values such as counters keep growing, so a footprint would hardly ever apply again. None is recorded.
 """
 
 from __future__ import annotations
@@ -72,7 +72,11 @@ class NoSuchOption(Disabled):
 
 
 class Execution(Run):
-    """One run of a method. It writes into `delta`, which the caller must have copied."""
+    """One run of a method. It writes into `delta`, which the caller must have copied.
+
+    A pick is the index of the option that a `choose` call returns. The first calls follow `picks`. Each later
+    call takes the first option that matches the logged `choices`, and adds the other matches to `untried`.
+    """
 
     skipped: int | None = 0
     """The number of messages that its receipt skipped on a FIFO channel; None if it repeated a delivery."""

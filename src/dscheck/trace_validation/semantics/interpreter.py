@@ -1,4 +1,9 @@
-"""The successors of a state under a reading, or the reasons why it has none."""
+"""The successors of a state under a reading, or the reasons why it has none.
+
+A reading is one possible meaning of a log record: a step, and facts, which are logged values of variables.
+The interpreter finds the steps that the reading may mean, runs each, compares the sent messages and the facts
+with the log, and checks the properties. Whatever it has to guess is counted in the state's liberties.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +60,7 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.semantics.facts import Accessor
 
 _ANY_STEP: Final = Reading()
+"""The reading of a hidden step, which constrains nothing."""
 
 
 class SavedStep(Reading):
@@ -440,9 +446,10 @@ class Interpreter:
         stage: Stage,
         cause: tuple[State, Instance, Execution] | None = None,
     ) -> bool:
-        """Return whether a state has the logged values. `cause` is the step that has just led to it.
+        """Return whether a state has the logged values.
 
-        The entries of tables that the log omits are added to the state's liberties, so it must not be shared.
+        `cause` is the (previous state, step, run) that led to it, for the explanation. Table entries that the
+        log omits are added to `state.liberties`, so the caller must pass a `State` object of its own.
         """
         if not facts:
             return True

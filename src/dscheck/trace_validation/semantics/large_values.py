@@ -1,8 +1,8 @@
 """Long lists and large sets, stored in parts that successive states share.
 
 Along a log, a variable may grow without a bound. A step that changes one item then copies one part and the
-table of parts, instead of all items. Equal values with other parts may have different keys; such states are
-merely not merged.
+table of parts, instead of all items. Equal lists that are split differently have different keys. That is
+sound: it only keeps two equal states from being merged.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from dscheck.checker.notation.sequences import Items, MethodCall
 CHUNK_SIZE: Final = 128
 _ROWS: Final = 43
 _COLUMNS: Final = 47
-"""Primes, because places are hashed by their addresses."""
+"""The dimensions of `LargeMembers`. Places hash by their aligned addresses, so primes spread them evenly."""
 
 
 class _Chunk(Items):

@@ -32,9 +32,10 @@ _UNINDEXED: Final = object()
 
 @dataclass(slots=True, eq=False)
 class Envelope:
-    """An interned message, used as a cell. Its value is `copies in flight * _COPY`, plus `_DELIVERED`.
+    """An interned message, used as a cell.
 
-    The `_DELIVERED` bit is set after a delivery that may be repeated.
+    The cell's value (`held`) packs two things: the number of copies in flight times `_COPY`, and the bit
+    `_DELIVERED`, which is set after a delivery that may be repeated.
     """
 
     message: Message
@@ -178,9 +179,11 @@ class Network:
         return [envelope.message for envelope in envelopes if self.count(store, envelope)]
 
     def list_positions(self, store: Store, envelope: Envelope, *, is_exact: bool) -> list[int | None]:
-        """Return the `position` of each way to deliver a message; None for repeating its last delivery.
+        """Return the ways to deliver a message.
 
-        With `is_exact`, losses and duplicates are steps of their own, as in a search.
+        Each is the number of messages that it skips on a FIFO channel, or None for repeating its last
+        delivery. With `is_exact`, nothing is skipped or repeated: losses and duplicates are steps of their
+        own.
         """
         held = store.get(envelope)
         if not self.kind.is_ordered:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from dscheck.trace_validation.readings import Facts
 
 _UNSHOWN: Final = "unshown"
-"""With a node, the cell of the messages that its last step sent and that the log has not shown yet."""
+"""The cell `(_UNSHOWN, node)` holds the messages of the node's last step that the log has not shown yet."""
 
 
 def list_senders(run: Execution, actor: Node | None) -> list[Node | None]:

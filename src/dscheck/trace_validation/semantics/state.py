@@ -60,7 +60,7 @@ class Path:
     move: Move
     parent: Path | None
     earlier_writes: dict[Cell, Move] | None = None
-    """Where the list was cut: the last move before that changed each variable."""
+    """Set on the oldest link that `cut` kept: for each variable, the last dropped move that changed it."""
 
     def __iter__(self) -> Iterator[Path]:
         link: Path | None = self
@@ -122,6 +122,7 @@ class Base:
     cells: Cells
     is_undoable: bool = False
     _trail: list[tuple[Cells, int]] = field(default_factory=list)
+    """The undo log: for each `absorb`, the previous values of the cells, and the previous fingerprint."""
     _fingerprint: int = 0
     _tokens: dict[Hashable, int] = field(default_factory=dict)
     _random: Random = field(default_factory=lambda: Random(0))

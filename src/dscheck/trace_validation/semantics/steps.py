@@ -118,7 +118,7 @@ def list_arguments(steps: Iterable[Instance]) -> Sequence[tuple[Any, ...]]:
 
 
 def list_guessed_parameters(parameters: Sequence[str], candidates: Iterable[Instance]) -> dict[int, str]:
-    """Return the parameters, by position, in which the steps differ that one record may mean."""
+    """Return, by position, the parameters whose values differ between the candidate steps of one record."""
     arguments = list_arguments(candidates)
     return {
         index: name
@@ -194,7 +194,8 @@ class Steps:
     ) -> Collection[Instance]:
         """Return the steps with matching arguments, and of `node` if it is given.
 
-        `action` is a name or a label. For a label, some of the steps may have another one.
+        `action` is a name or a label. A label only narrows the arguments, so the caller must still check
+        each step with `fits_label`.
         """
         is_simple = type(args) in (list, tuple) and all(
             type(arg) is str or isinstance(arg, Node) for arg in args
@@ -336,7 +337,10 @@ class Steps:
 
 
 def _keep_steps_of(node: Node, family: _Family, combinations: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
-    """Return the arguments in which a node comes first; or else those with it, or without any node."""
+    """Return the combinations of arguments whose first node is `node`.
+
+    If there are none, return those that have `node` elsewhere, or have no node at all.
+    """
     involved = [args for args in combinations if node in args or _find_first_node(args) is None]
     if combinations and not involved:
         raise LogError(f"the node is {node}, but it takes no part in {family.make(combinations[0]).label()}")
