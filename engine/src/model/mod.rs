@@ -8,12 +8,12 @@
 //! * `liveness`: fair-cycle detection and goal reachability on the state graph;
 //! * `symmetry`: symmetry reduction;
 //! * `symbolic`: symbolic model checking with multi-valued decision diagrams (MDDs);
-//! * `monitors`: consistency monitors for the operations that a model records.
+//! * `monitor`: the linearizability monitor for the operations that a model records.
 
 pub mod expand;
 pub mod layout;
 pub mod liveness;
-pub mod monitors;
+pub mod monitor;
 pub mod patches;
 pub mod rules;
 pub mod search;

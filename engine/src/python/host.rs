@@ -4,13 +4,13 @@ use std::error::Error;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use pyo3::exceptions::{PyException, PyKeyboardInterrupt, PyRuntimeError};
+use pyo3::exceptions::{PyException, PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::{IntoPyDict, PyDict};
+use pyo3::types::{IntoPyDict, PyDict, PyInt, PyList};
 
-use super::direct;
+use super::rules::decode_leaf;
 use crate::model::expand::Miss;
-use crate::model::rules::DirectResult;
+use crate::model::rules::{DirectResult, StateKey};
 use crate::model::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError};
 use crate::util::budget::StopReason;
 
@@ -62,14 +62,16 @@ impl Host for PythonHost<'_> {
     fn plan(&self, states: u64, missed: Vec<u32>) -> Result<Option<Plan>, SearchError> {
         let Some(runner) = self.direct_runner else { return Ok(None) };
         Python::attach(|py| {
-            direct::plan(runner.bind(py), states, missed).map_err(|error| to_search_error(py, error))
+            plan_direct_runs(runner.bind(py), states, missed).map_err(|error| to_search_error(py, error))
         })
     }
 
     fn run_directly(&self, queries: &[DirectQuery]) -> Result<Vec<Vec<DirectResult>>, SearchError> {
         let missing = || SearchError::Failure("the rules need direct runs, but there is no runner".into());
         let runner = self.direct_runner.ok_or_else(missing)?;
-        Python::attach(|py| direct::run(runner.bind(py), queries).map_err(|error| to_search_error(py, error)))
+        Python::attach(|py| {
+            run_directly(runner.bind(py), queries).map_err(|error| to_search_error(py, error))
+        })
     }
 
     fn has_view(&self) -> bool {
@@ -140,4 +142,53 @@ pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
         Ok(error) => PyErr::from(*error),
         Err(other) => PyRuntimeError::new_err(other.to_string()),
     }
+}
+
+/// (slot, value) writes.
+type Changes = Vec<(u32, u32)>;
+
+/// Calls the planning method of Python's `DirectRunner`.
+fn plan_direct_runs(runner: &Bound<PyAny>, states: u64, missed: Vec<u32>) -> PyResult<Option<Plan>> {
+    let plan: Option<(Vec<bool>, Vec<u32>)> = runner.call_method1("plan", (states, missed))?.extract()?;
+    Ok(plan.map(|(is_tracked, direct_trees)| Plan { is_tracked, direct_trees }))
+}
+
+/// Passes each state as its changes from the previous one, and returns the results of each query.
+fn run_directly(runner: &Bound<PyAny>, queries: &[DirectQuery]) -> PyResult<Vec<Vec<DirectResult>>> {
+    let (batch, zero) = (PyList::empty(runner.py()), StateKey::default());
+    let mut previous = &zero;
+    for query in queries {
+        batch.append((query.state.changes_from(previous), &query.trees, group_by_step(query)))?;
+        previous = &query.state;
+    }
+    let replies = runner.call_method1("run", (batch,))?.cast_into::<PyList>()?;
+    let mut replies = replies.iter();
+    let mut read_results = |query: &DirectQuery| {
+        let on_state = query.trees.iter().map(|&tree| (tree, None));
+        let on_steps = query.steps.iter().map(|&(outcome, tree, _)| (tree, Some(outcome)));
+        let mut results = Vec::with_capacity(query.run_count());
+        for (tree, step) in on_state.chain(on_steps) {
+            let reply = replies.next().ok_or_else(|| PyValueError::new_err("a direct run has no reply"))?;
+            let result = |(picks, leaf)| DirectResult { tree, step, picks, leaf: decode_leaf(leaf) };
+            if reply.is_instance_of::<PyInt>() {
+                results.push(result((Vec::new(), reply.extract()?)));
+            } else {
+                results.extend(reply.extract::<Vec<(Vec<u32>, i64)>>()?.into_iter().map(result));
+            }
+        }
+        Ok(results)
+    };
+    queries.iter().map(&mut read_results).collect()
+}
+
+/// Returns the changes of each step, with the step properties to evaluate on it.
+fn group_by_step(query: &DirectQuery) -> Vec<(Changes, Vec<u32>)> {
+    let groups = query.steps.chunk_by(|(outcome, ..), (next_outcome, ..)| outcome == next_outcome);
+    groups
+        .map(|group| {
+            let (_, _, successor) = &group[0];
+            let properties = group.iter().map(|&(_, property, _)| property).collect();
+            (successor.changes_from(&query.state), properties)
+        })
+        .collect()
 }

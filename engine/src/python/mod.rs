@@ -1,8 +1,6 @@
 //! The Python bindings of the engine (`dscheck._engine`).
 
 mod cluster;
-mod direct;
-mod formulas;
 mod histories;
 mod host;
 mod interrupts;

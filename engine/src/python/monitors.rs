@@ -3,7 +3,7 @@
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
-use crate::model::monitors::{self, ClientEvent, MonitorVerdict, Specification};
+use crate::model::monitor::{self, ClientEvent, MonitorVerdict, Specification};
 
 /// A sequential specification that a Python object evaluates.
 struct PythonSpec(Py<PyAny>);
@@ -33,7 +33,7 @@ impl Specification for PythonSpec {
 /// An online linearizability monitor: tracks the possible linearizations after each client event.
 #[pyclass(module = "dscheck._engine")]
 pub struct LinearizabilityMonitor {
-    inner: monitors::LinearizabilityMonitor<PythonSpec>,
+    inner: monitor::LinearizabilityMonitor<PythonSpec>,
 }
 
 type Description = (Vec<(u32, u32)>, Vec<(u32, Vec<u32>)>);
@@ -43,7 +43,7 @@ impl LinearizabilityMonitor {
     #[new]
     fn new(steps: Py<PyAny>, start: u32, may_crash: bool) -> LinearizabilityMonitor {
         LinearizabilityMonitor {
-            inner: monitors::LinearizabilityMonitor::new(PythonSpec(steps), start, may_crash),
+            inner: monitor::LinearizabilityMonitor::new(PythonSpec(steps), start, may_crash),
         }
     }
 

@@ -78,8 +78,8 @@ fn proof(
         StalenessWitness::EitherOrder(late, newer) => ("either", vec![shown(late), shown(newer)]),
         StalenessWitness::VersionOrder(late, newer) => ("known", vec![shown(late), shown(newer)]),
         StalenessWitness::ManyNewer(late) => {
-            let (finish, read) =
-                (object.versions[late as usize].finish, object.versions[late as usize].last_read);
+            let finish = object.versions[late as usize].finish;
+            let read = object.versions[late as usize].last_read;
             let between = (0u32..).zip(&object.versions);
             let between = between.filter(|(_, version)| version.start > finish && version.finish < read);
             ("many", std::iter::once(late).chain(between.map(|(number, _)| number)).map(shown).collect())

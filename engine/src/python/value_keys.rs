@@ -8,7 +8,7 @@ use pyo3::types::{PyBool, PyDict, PyFloat, PyFrozenSet, PyInt, PyString, PyTuple
 use pyo3::{PyTraverseError, PyVisit, intern};
 
 use crate::util::hashing::FastMap;
-use crate::util::records::write_varint;
+use crate::util::varint::write_varint;
 
 /// Python checks deeper values.
 const MAX_DEPTH: u32 = 20;

@@ -1,7 +1,7 @@
 //! Time limits, memory limits and cancellation of long computations.
 //!
-//! `Limits` holds the deadline and the memory limit and does all comparisons with them. `Poller` rate-limits the
-//! expensive checks. `Budget` adds a step counter and the check for Ctrl-C, for use in inner loops.
+//! `Limits` holds the deadline and the memory limit and does all comparisons with them. `Poller` rate-limits
+//! the expensive checks. `Budget` adds a step counter and the check for Ctrl-C, for use in inner loops.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -157,7 +157,8 @@ impl<'a> Budget<'a> {
         self.limits.get().check_memory(extra_bytes)
     }
 
-    /// Extends the deadline, if necessary, to leave time to explain a violation. Only the first call adds time.
+    /// Extends the deadline, if necessary, to leave time to explain a violation. Only the first call adds
+    /// time.
     pub fn start_grace_period(&self) {
         let end = Instant::now() + self.grace_period.take();
         let limits = self.limits.get();

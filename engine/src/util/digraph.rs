@@ -3,11 +3,22 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
+use super::csr::Csr;
+
 /// Adjacency lists in compressed sparse row form.
 pub struct Digraph {
-    offsets: Vec<u32>,
-    targets: Vec<u32>,
+    successors: Csr<u32>,
 }
+
+/// The last visit of a node by a search for a cycle.
+#[derive(Clone, Copy)]
+struct Visit {
+    /// The node at which that search began.
+    start: u32,
+    parent: u32,
+}
+
+const UNVISITED: Visit = Visit { start: u32::MAX, parent: 0 };
 
 /// The most edges to visit in the search for short cycles.
 const MAX_EDGE_VISITS: usize = 20_000_000;
@@ -15,29 +26,16 @@ const MAX_EDGE_VISITS: usize = 20_000_000;
 impl Digraph {
     /// Builds a graph with `nodes` nodes. Edges may repeat.
     pub fn new(nodes: usize, edges: &[(u32, u32)]) -> Digraph {
-        let mut offsets = vec![0u32; nodes + 1];
-        for &(source, _) in edges {
-            offsets[source as usize + 1] += 1;
-        }
-        for node in 0..nodes {
-            offsets[node + 1] += offsets[node];
-        }
-        let mut next = offsets.clone();
-        let mut targets = vec![0; edges.len()];
-        for &(source, target) in edges {
-            targets[next[source as usize] as usize] = target;
-            next[source as usize] += 1;
-        }
-        Digraph { offsets, targets }
+        Digraph { successors: Csr::from_pairs(nodes, edges.iter().copied()) }
     }
 
     /// Returns the number of nodes.
     pub fn len(&self) -> usize {
-        self.offsets.len() - 1
+        self.successors.row_count()
     }
 
     pub fn successors(&self, node: u32) -> &[u32] {
-        &self.targets[self.offsets[node as usize] as usize..self.offsets[node as usize + 1] as usize]
+        self.successors.row(node)
     }
 
     /// Returns a topological order, or `None` if there is a cycle.
@@ -67,7 +65,7 @@ impl Digraph {
 
     fn predecessor_counts(&self) -> Vec<u32> {
         let mut counts = vec![0u32; self.len()];
-        self.targets.iter().for_each(|&target| counts[target as usize] += 1);
+        self.successors.items().iter().for_each(|&target| counts[target as usize] += 1);
         counts
     }
 
@@ -100,7 +98,7 @@ impl Digraph {
         let mut best = self.find_any_cycle(&in_degrees);
         let mut bound = best.len() + 1; // so that the first of the shortest cycles wins
         let mut edge_visits = 0;
-        let mut seen = vec![(u32::MAX, 0u32); self.len()];
+        let mut seen = vec![UNVISITED; self.len()];
         for start in (0..self.len() as u32).filter(|&node| in_degrees[node as usize] > 0) {
             if edge_visits > MAX_EDGE_VISITS || bound <= 2 {
                 break;
@@ -123,7 +121,7 @@ impl Digraph {
         }
         let fallback = self.find_any_cycle(&in_degrees);
         let (mut cycles, mut edge_visits) = (Vec::new(), 0);
-        let mut seen = vec![(u32::MAX, 0u32); self.len()];
+        let mut seen = vec![UNVISITED; self.len()];
         for start in 0..self.len() as u32 {
             if in_degrees[start as usize] == 0 || edge_visits > MAX_EDGE_VISITS {
                 continue;
@@ -166,21 +164,21 @@ impl Digraph {
         start: u32,
         bound: usize,
         in_degrees: &[u32],
-        seen: &mut [(u32, u32)],
+        seen: &mut [Visit],
         edge_visits: &mut usize,
     ) -> Option<Vec<u32>> {
         let mut queue = vec![start];
         let (mut head, mut level_end, mut length) = (0, 1, 1);
-        seen[start as usize] = (start, start);
+        seen[start as usize] = Visit { start, parent: start };
         while head < queue.len() && length < bound {
             let node = queue[head];
             for &next in self.successors(node).iter().filter(|&&next| in_degrees[next as usize] > 0) {
                 *edge_visits += 1;
                 if next == start {
-                    return Some(backtrack(start, node, |node| seen[node as usize].1));
+                    return Some(backtrack(start, node, |node| seen[node as usize].parent));
                 }
-                if seen[next as usize].0 != start {
-                    seen[next as usize] = (start, node);
+                if seen[next as usize].start != start {
+                    seen[next as usize] = Visit { start, parent: node };
                     queue.push(next);
                 }
             }

@@ -1,4 +1,4 @@
-//! A fast, non-cryptographic hash for small integer keys that an adversary does not choose.
+//! Fast, non-cryptographic hashes for small integer keys that an adversary does not choose.
 
 use std::hash::{BuildHasherDefault, Hasher};
 
@@ -44,4 +44,18 @@ impl Hasher for FxHasher {
     fn finish(&self) -> u64 {
         self.0 ^ (self.0 >> 32)
     }
+}
+
+/// Multiplies by an odd constant and folds the 128-bit product, twice, so that every input bit affects every
+/// output bit.
+#[inline]
+pub fn hash(key: u64) -> u64 {
+    let folded = fold(key ^ 0x2545_F491_4F6C_DD1D, 0x9E37_79B9_7F4A_7C15);
+    fold(folded ^ key.rotate_left(32), 0xD6E8_FEB8_6659_FD93)
+}
+
+#[inline]
+fn fold(a: u64, b: u64) -> u64 {
+    let product = u128::from(a) * u128::from(b);
+    (product >> 64) as u64 ^ product as u64
 }

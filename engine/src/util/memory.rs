@@ -1,7 +1,7 @@
 //! Memory use of the process, the limits that the system sets on it, and the handling of failed allocations.
 //!
-//! `--memory` limits resident memory. `ulimit -v` and `ulimit -d` limit what is mapped, which also counts thread
-//! stacks, malloc arenas and the unused capacity of vectors. Every check here covers both.
+//! `--memory` limits resident memory. `ulimit -v` and `ulimit -d` limit what is mapped, which also counts
+//! thread stacks, malloc arenas and the unused capacity of vectors. Every check here covers both.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::io::Write;
@@ -79,7 +79,8 @@ pub fn page_bytes() -> usize {
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as usize }
 }
 
-/// Like `Vec::reserve`, but under `ulimit` it adds a sixteenth, which `can_map` keeps free, instead of doubling.
+/// Like `Vec::reserve`, but under `ulimit` it adds a sixteenth, which `can_map` keeps free, instead of
+/// doubling.
 #[inline]
 pub fn reserve<T>(items: &mut Vec<T>, extra: usize) {
     #[cold]
@@ -103,7 +104,8 @@ pub fn stack_allowance() -> usize {
     address_space_left().map_or(usize::MAX, |free| (free / 8) as usize)
 }
 
-/// Under `ulimit`, allows one malloc arena per free GiB: glibc maps 64 MiB for each, and makes one per thread.
+/// Under `ulimit`, allows one malloc arena per free GiB: glibc maps 64 MiB for each, and makes one per
+/// thread.
 pub fn limit_arenas() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     if let Some(gibibytes @ ..64) = address_space_left().map(|free| free >> 30) {

@@ -9,6 +9,7 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
 use crate::util::hashing::FxHasher;
+use crate::util::varint::{read_varint, write_varint};
 
 /// The size of a record's length and checksum.
 const HEADER_BYTES: usize = 16;
@@ -105,30 +106,6 @@ impl Record {
         hasher.write(&self.bytes);
         hasher.write_usize(self.bytes.len());
         hasher.finish()
-    }
-}
-
-/// Appends a varint (LEB128): seven bits per byte, lowest first, with the high bit set if more bytes follow.
-#[inline]
-pub fn write_varint(bytes: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        bytes.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    bytes.push(number as u8);
-}
-
-#[inline]
-pub fn read_varint(bytes: &[u8], position: &mut usize) -> u64 {
-    let (mut number, mut shift) = (0, 0);
-    loop {
-        let byte = bytes[*position];
-        *position += 1;
-        number |= u64::from(byte & 0x7f) << shift;
-        if byte & 0x80 == 0 {
-            return number;
-        }
-        shift += 7;
     }
 }
 

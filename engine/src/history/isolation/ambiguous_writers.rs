@@ -3,7 +3,7 @@
 //! A SAT solver chooses a writer for each ambiguous read, and the resulting history is checked as usual. Each
 //! cycle adds a clause that blocks the choices on which it depends.
 
-use super::cdcl::CdclSolver;
+use super::cdcl::{CdclSolver, literal_of};
 use super::facts::Facts;
 use super::minimal_core::{ExcludedWriters, WriterCase, minimize_core, split_by_writer};
 use super::polygraph::{self, NarrowedFacts, PolygraphVerdict, narrow_candidates};
@@ -53,8 +53,8 @@ pub fn is_violated(
 ) -> Result<bool, StopReason> {
     let base = if level == WeakLevel::Causal { base.with_sessions() } else { base };
     let Some(narrowed) = narrow_candidates(facts, level, base, budget)? else { return Ok(true) };
-    let prefix_verdict =
-        polygraph::check(facts, polygraph::StrongLevel::Prefix, base.with_sessions(), budget).0;
+    let (prefix_verdict, _) =
+        polygraph::check(facts, polygraph::StrongLevel::Prefix, base.with_sessions(), budget);
     if matches!(prefix_verdict, PolygraphVerdict::Holds) {
         return Ok(false);
     }
@@ -117,8 +117,8 @@ impl WriterSearch<'_> {
                 let variable = self
                     .ensure_variables(read)
                     .into_iter()
-                    .find(|&candidate| self.variables[candidate as usize].1 == writer);
-                clause.extend(variable.map(|variable| 2 * variable + 1));
+                    .find(|&candidate| self.variables[candidate as usize] == (read, writer));
+                clause.extend(variable.map(|variable| literal_of(variable, false)));
             }
         }
         clause.sort_unstable();
@@ -135,7 +135,7 @@ impl WriterSearch<'_> {
         let variables: Vec<u32> = writers.iter().map(|_| self.sat.new_variable(read)).collect();
         self.variables.extend(writers.iter().map(|&writer| (read, writer)));
         self.sat.backtrack_to(0);
-        self.sat.add_clause(variables.iter().map(|variable| 2 * variable).collect());
+        self.sat.add_clause(variables.iter().map(|&variable| literal_of(variable, true)).collect());
         self.read_variables.insert(read, variables.clone());
         variables
     }
@@ -150,13 +150,13 @@ impl WriterSearch<'_> {
                 }
             } else if let Some(variable) = self.sat.pick_branch_variable() {
                 let (read, writer) = self.variables[variable as usize];
-                self.sat.decide(2 * variable + u32::from(self.chosen_writers[read as usize] != writer));
+                self.sat.decide(literal_of(variable, self.chosen_writers[read as usize] == writer));
             } else {
                 break;
             }
         }
         for (&(read, writer), variable) in self.variables.iter().zip(0u32..) {
-            if self.sat.is_true(2 * variable) {
+            if self.sat.is_true(literal_of(variable, true)) {
                 self.chosen_writers[read as usize] = writer;
             }
         }

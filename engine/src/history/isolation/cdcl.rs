@@ -10,6 +10,15 @@ use std::collections::BinaryHeap;
 pub const UNASSIGNED: u8 = 2;
 const NONE: u32 = u32::MAX;
 
+/// Returns the literal which states that `variable` has this value.
+pub fn literal_of(variable: u32, value: bool) -> u32 {
+    2 * variable + u32::from(!value)
+}
+
+pub fn variable_of(literal: u32) -> usize {
+    literal as usize / 2
+}
+
 /// A clause database with a partial assignment.
 pub struct CdclSolver {
     clauses: Vec<Vec<u32>>,
@@ -78,7 +87,7 @@ impl CdclSolver {
     }
 
     pub fn is_true(&self, literal: u32) -> bool {
-        self.value[literal as usize / 2] == (literal & 1) as u8
+        self.value[variable_of(literal)] == (literal & 1) as u8
     }
 
     pub fn is_assigned(&self, variable: u32) -> bool {
@@ -86,7 +95,7 @@ impl CdclSolver {
     }
 
     fn is_false(&self, literal: u32) -> bool {
-        self.value[literal as usize / 2] == (literal & 1) as u8 ^ 1
+        self.value[variable_of(literal)] == (literal & 1) as u8 ^ 1
     }
 
     /// Returns the unassigned variable with the highest activity.
@@ -106,7 +115,7 @@ impl CdclSolver {
     }
 
     fn assign(&mut self, literal: u32, reason: u32) {
-        let variable = literal as usize / 2;
+        let variable = variable_of(literal);
         self.value[variable] = (literal & 1) as u8;
         self.level[variable] = self.level_starts.len() as u32;
         self.reason[variable] = reason;
@@ -176,16 +185,16 @@ impl CdclSolver {
     ///
     /// The asserting literal of the learned clause is assigned but not yet propagated.
     pub fn learn(&mut self, conflict: &[u32]) -> bool {
-        let conflict_level = conflict.iter().map(|&l| self.level[l as usize / 2]).max().unwrap_or(0);
+        let conflict_level = conflict.iter().map(|&l| self.level[variable_of(l)]).max().unwrap_or(0);
         for &literal in conflict {
-            self.in_conflict[literal as usize / 2] = true;
+            self.in_conflict[variable_of(literal)] = true;
         }
         if conflict_level == 0 {
             return false;
         }
         self.backtrack_to(conflict_level as usize);
         let learned = self.analyze_conflict(conflict, conflict_level);
-        let backjump_level = learned[1..].iter().map(|&l| self.level[l as usize / 2]).max().unwrap_or(0);
+        let backjump_level = learned[1..].iter().map(|&l| self.level[variable_of(l)]).max().unwrap_or(0);
         self.backtrack_to(backjump_level as usize);
         let asserting_literal = learned[0];
         if learned.len() == 1 {
@@ -199,7 +208,7 @@ impl CdclSolver {
 
     /// Adds a clause at decision level 0. Returns false if all its literals are false.
     pub fn add_clause(&mut self, clause: Vec<u32>) -> bool {
-        clause.iter().for_each(|&literal| self.in_conflict[literal as usize / 2] = true);
+        clause.iter().for_each(|&literal| self.in_conflict[variable_of(literal)] = true);
         if clause.iter().any(|&literal| self.is_true(literal)) {
             return true;
         }
@@ -214,7 +223,7 @@ impl CdclSolver {
 
     fn attach_clause(&mut self, mut clause: Vec<u32>) {
         let clause_id = self.clauses.len() as u32;
-        if let Some(index) = (1..clause.len()).max_by_key(|&index| self.level[clause[index] as usize / 2]) {
+        if let Some(index) = (1..clause.len()).max_by_key(|&index| self.level[variable_of(clause[index])]) {
             clause.swap(1, index);
         }
         self.watches[clause[0] as usize].push(clause_id);
@@ -230,7 +239,7 @@ impl CdclSolver {
         let mut index = self.trail.len();
         loop {
             for &literal in &clause {
-                let variable = literal as usize / 2;
+                let variable = variable_of(literal);
                 self.in_conflict[variable] = true;
                 if self.marked[variable] || self.level[variable] == 0 {
                     continue;
@@ -245,7 +254,7 @@ impl CdclSolver {
             }
             let literal = loop {
                 index -= 1;
-                if self.marked[self.trail[index] as usize / 2] {
+                if self.marked[variable_of(self.trail[index])] {
                     break self.trail[index];
                 }
             };
@@ -254,13 +263,13 @@ impl CdclSolver {
                 learned[0] = literal ^ 1;
                 break;
             }
-            let reason = self.reason[literal as usize / 2];
+            let reason = self.reason[variable_of(literal)];
             clause.clear();
             clause.extend(self.clauses[reason as usize].iter().filter(|&&other| other != literal));
-            self.marked[literal as usize / 2] = false;
+            self.marked[variable_of(literal)] = false;
         }
         for &literal in &learned {
-            self.marked[literal as usize / 2] = false;
+            self.marked[variable_of(literal)] = false;
         }
         self.activity_increment *= 1.0 / 0.95;
         if self.activity_increment > 1e100 {
@@ -287,7 +296,7 @@ impl CdclSolver {
     pub fn backtrack_to(&mut self, level: usize) {
         if let Some(&begin) = self.level_starts.get(level) {
             for index in begin..self.trail.len() {
-                let variable = self.trail[index] as usize / 2;
+                let variable = variable_of(self.trail[index]);
                 self.value[variable] = UNASSIGNED;
                 self.reason[variable] = NONE;
                 self.enqueue(variable as u32);

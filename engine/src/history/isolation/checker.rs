@@ -1,11 +1,10 @@
 //! Searches the dependency graph for the anomalies that define the isolation levels.
 
 use super::cycle_classes::{CycleClass, OrderEdges};
-use super::cycles::{self, Cycle, CycleStep};
-use super::graph::{DATA, DependencyGraph, REAL_TIME, SESSION, WR};
+use super::cycles::{self, Cycle};
+use super::graph::{CycleStep, DATA, DependencyGraph, MaskedGraph, REAL_TIME, SESSION, WR};
 use super::inference::Inference;
 use super::stale_reads::{self, VersionRanks, Visibility};
-use super::view::MaskedGraph;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::Components;
 

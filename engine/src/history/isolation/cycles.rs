@@ -5,21 +5,13 @@
 //! or the search is cancelled at that stage, it returns any cycle of the class.
 
 use super::cycle_classes::{AutomatonState, CycleClass, CycleShape, OrderEdges, STATE_COUNT};
-use super::graph::{DependencyGraph, HUB, INFERRED_WW, REAL_TIME, SESSION, WR, WW};
+use super::graph::{
+    CycleStep, DependencyGraph, INFERRED_WW, MaskedGraph, REAL_TIME, SESSION, WR, WW, collapse_hubs,
+};
 use super::reachability::Reachability;
 use super::real_time::EarliestCompletions;
-use super::view::MaskedGraph;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::{Components, FilteredGraph};
-
-/// An edge between two transactions. A path through hubs counts as one step.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct CycleStep {
-    pub source: u32,
-    pub target: u32,
-    pub kind: u8,
-    pub key: u32,
-}
 
 /// A cycle; each step starts where the previous one ends.
 #[derive(Clone, Debug)]
@@ -62,7 +54,9 @@ pub fn find_shortest_cycle(
             let is_internal = view
                 .target(state, edge)
                 .is_some_and(|next| components.component_of[next as usize] == component);
-            starts.extend(is_internal.then_some((node, edge)));
+            if is_internal {
+                starts.push((node, edge));
+            }
         }
         budget.tick(1)?;
     }
@@ -90,15 +84,22 @@ struct CycleSearch<'a> {
     /// Per automaton state and node: the epoch of the last BFS that visited it.
     visit_epochs: Vec<Vec<u32>>,
     current_epoch: u32,
-    /// BFS entries: (node, automaton state, index of the parent entry, edge from the parent).
-    queue: Vec<(u32, AutomatonState, u32, u32)>,
+    queue: Vec<QueueEntry>,
     edge_visits: u64,
     /// Whether to accept only walks that visit no transaction twice.
     simple_only: bool,
 }
 
-/// The queue index of a walk's last entry, and the walk's length.
-type WalkEnd = Option<(u32, u32)>;
+/// A state of the product that the BFS has reached.
+#[derive(Clone, Copy)]
+struct QueueEntry {
+    node: u32,
+    state: AutomatonState,
+    /// The queue index of the previous entry of the walk; `u32::MAX` at its start.
+    parent: u32,
+    /// The edge from the parent.
+    edge: u32,
+}
 
 impl<'a> CycleSearch<'a> {
     fn new(graph: &'a DependencyGraph, class: CycleClass) -> CycleSearch<'a> {
@@ -168,10 +169,11 @@ impl<'a> CycleSearch<'a> {
                 if max_length < 2 {
                     break;
                 }
-                let is_exhausted = best.is_some() && self.edge_visits > MAX_EDGE_VISITS;
-                let Some(cycle) =
-                    (!is_exhausted).then(|| walk(self, start, max_length, budget).ok()).flatten()
-                else {
+                if best.is_some() && self.edge_visits > MAX_EDGE_VISITS {
+                    is_shortest = false;
+                    break 'deeper;
+                }
+                let Ok(cycle) = walk(self, start, max_length, budget) else {
                     is_shortest = false;
                     break 'deeper;
                 };
@@ -189,7 +191,7 @@ impl<'a> CycleSearch<'a> {
         best.map(|steps| Cycle { steps, is_shortest, start_count })
     }
 
-    /// Returns the first walk of at most `max_length` steps that reaches a goal.
+    /// Finds a walk of at most `max_length` steps to a goal, and returns the queue index of its last entry.
     fn run_bfs(
         &mut self,
         start: u32,
@@ -198,19 +200,26 @@ impl<'a> CycleSearch<'a> {
         budget: &Budget,
         is_goal: impl Fn(AutomatonState, u32) -> bool,
         can_reach_goal: impl Fn(AutomatonState, u32) -> bool,
-    ) -> Result<WalkEnd, StopReason> {
+    ) -> Result<Option<u32>, StopReason> {
         self.current_epoch += 1;
         self.queue.clear();
-        self.queue.push((start, self.class.initial_state(), u32::MAX, u32::MAX));
+        self.queue.push(QueueEntry {
+            node: start,
+            state: self.class.initial_state(),
+            parent: u32::MAX,
+            edge: u32::MAX,
+        });
         let mut level = 0..1;
         for depth in 0..max_length {
+            // A path through hubs counts as one step, so a hub is expanded at the depth that reaches it.
             let mut hubs: Vec<u32> = Vec::new();
             for entry in level.clone() {
                 let forced_edge = first_edge.filter(|_| depth == 0);
-                let edges = forced_edge.map_or(self.graph.edges(self.queue[entry].0), |edge| edge..edge + 1);
+                let edges =
+                    forced_edge.map_or(self.graph.edges(self.queue[entry].node), |edge| edge..edge + 1);
                 let mut expansion = Some((entry as u32, edges));
                 while let Some((parent, edges)) = expansion.take() {
-                    let (_, state, _, _) = self.queue[parent as usize];
+                    let state = self.queue[parent as usize].state;
                     self.edge_visits += edges.len() as u64;
                     budget.tick(edges.len() as u64)?;
                     for edge in edges {
@@ -219,18 +228,18 @@ impl<'a> CycleSearch<'a> {
                         if !self.mark_visited(target, next) || !can_reach_goal(next, target) {
                             continue;
                         }
-                        self.queue.push((target, next, parent, edge));
+                        self.queue.push(QueueEntry { node: target, state: next, parent, edge });
                         let index = self.queue.len() as u32 - 1;
                         if self.graph.is_hub(target) {
                             hubs.push(index);
                         } else if is_goal(next, target)
                             && !(self.simple_only && self.repeats_transaction(index))
                         {
-                            return Ok(Some((index, depth + 1)));
+                            return Ok(Some(index));
                         }
                     }
                     expansion =
-                        hubs.pop().map(|index| (index, self.graph.edges(self.queue[index as usize].0)));
+                        hubs.pop().map(|index| (index, self.graph.edges(self.queue[index as usize].node)));
                 }
             }
             level = level.end..self.queue.len();
@@ -244,9 +253,9 @@ impl<'a> CycleSearch<'a> {
     /// Returns whether the walk to a queue entry visits a transaction twice, ignoring its last node.
     fn repeats_transaction(&self, end: u32) -> bool {
         let mut seen: Vec<u32> = Vec::new();
-        let mut entry = self.queue[end as usize].2;
+        let mut entry = self.queue[end as usize].parent;
         while entry != u32::MAX {
-            let (node, _, parent, _) = self.queue[entry as usize];
+            let QueueEntry { node, parent, .. } = self.queue[entry as usize];
             if !self.graph.is_hub(node) {
                 seen.push(node);
             }
@@ -271,28 +280,15 @@ impl<'a> CycleSearch<'a> {
     }
 
     /// Reconstructs the walk to a queue entry.
-    fn build_steps(&self, (end, _): (u32, u32)) -> Vec<CycleStep> {
+    fn build_steps(&self, end: u32) -> Vec<CycleStep> {
         let mut edges = Vec::new();
         let mut entry = end;
-        while self.queue[entry as usize].2 != u32::MAX {
-            let (target, _, parent, edge) = self.queue[entry as usize];
-            edges.push((self.queue[parent as usize].0, target, edge));
+        while self.queue[entry as usize].parent != u32::MAX {
+            let QueueEntry { node: target, parent, edge, .. } = self.queue[entry as usize];
+            edges.push((self.queue[parent as usize].node, target, edge));
             entry = parent;
         }
         edges.reverse();
         collapse_hubs(self.graph, &edges)
     }
-}
-
-/// Converts (source, target, edge) triples into steps, merging each path through hubs into one step.
-pub fn collapse_hubs(graph: &DependencyGraph, edges: &[(u32, u32, u32)]) -> Vec<CycleStep> {
-    let mut steps: Vec<CycleStep> = Vec::new();
-    for &(source, target, edge) in edges {
-        let kind = graph.kind(edge);
-        match steps.last_mut() {
-            Some(last) if kind & HUB != 0 => last.target = target,
-            _ => steps.push(CycleStep { source, target, kind, key: graph.key(edge) }),
-        }
-    }
-    steps
 }

@@ -3,6 +3,8 @@
 //! Transactions have ids from 1 in invocation order. Transaction 0 is the initial transaction, which wrote
 //! every key. Aborted transactions are excluded, as are indeterminate ones whose writes were never read.
 
+use crate::util::csr::{Csr, RowOffsets};
+
 /// An external read: a read of a version that another transaction installed.
 ///
 /// Reads of a transaction's own writes are checked separately. Reads from an unknown or aborted writer are
@@ -35,6 +37,15 @@ pub struct AmbiguousRead {
     pub position: u32,
 }
 
+/// States that one transaction's version of a key precedes another's. `earlier` may be 0, the initial
+/// transaction.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct VersionEdge {
+    pub key: u32,
+    pub earlier: u32,
+    pub later: u32,
+}
+
 /// The value-free form of a history, on which all isolation levels are checked.
 #[derive(Default, Clone, Debug)]
 pub struct Facts {
@@ -58,9 +69,8 @@ pub struct Facts {
     pub candidate_writers: Vec<Vec<u32>>,
     /// Per key: the transactions that installed a version, unordered and without the initial one.
     pub writers: Vec<Vec<u32>>,
-    /// Known version order as (key, earlier, later), between adjacent versions where possible. `earlier` may
-    /// be 0.
-    pub version_order: Vec<(u32, u32, u32)>,
+    /// The known version order, between adjacent versions where possible.
+    pub version_order: Vec<VersionEdge>,
     /// Invocation positions; `i64::MIN` for the initial transaction.
     pub invoked: Vec<i64>,
     /// Completion positions; `i64::MAX` if indeterminate, `i64::MIN` for the initial transaction.
@@ -69,7 +79,39 @@ pub struct Facts {
     pub has_real_time: bool,
 }
 
+/// An index of the keys that each transaction wrote.
+pub struct WrittenKeys(Csr<u32>);
+
+impl WrittenKeys {
+    pub fn new(facts: &Facts) -> WrittenKeys {
+        let writers_by_key = facts.writers.iter().zip(0u32..);
+        let pairs =
+            writers_by_key.flat_map(|(writers, key)| writers.iter().map(move |&writer| (writer, key)));
+        WrittenKeys(Csr::from_pairs(facts.count, pairs))
+    }
+
+    /// Returns the keys that a transaction wrote, sorted.
+    pub fn keys(&self, writer: u32) -> &[u32] {
+        self.0.row(writer)
+    }
+
+    pub fn contains(&self, writer: u32, key: u32) -> bool {
+        let keys = self.keys(writer);
+        if keys.len() <= 16 { keys.contains(&key) } else { keys.binary_search(&key).is_ok() }
+    }
+}
+
 impl Facts {
+    /// Iterates over the reads of each transaction that has any.
+    pub fn reads_by_reader(&self) -> impl Iterator<Item = &[Read]> {
+        self.reads.chunk_by(|a, b| a.reader == b.reader)
+    }
+
+    /// Returns where each transaction's reads are in `reads`.
+    pub fn read_offsets(&self) -> RowOffsets {
+        RowOffsets::count(self.count, self.reads.iter().map(|read| read.reader))
+    }
+
     /// Builds the sessions and times of `members`, given in invocation order. Reads, writers and version
     /// order stay empty.
     pub fn from_members(

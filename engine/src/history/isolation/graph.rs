@@ -6,7 +6,11 @@
 //! writes. Real time is an interval order, so it needs one hub for each point at which an invocation follows
 //! a completion.
 
+use std::ops::Range;
+
 use super::facts::Facts;
+use crate::util::components::FilteredGraph;
+use crate::util::csr::RowOffsets;
 
 /// A write dependency. Edge kinds are bits, so that a set of kinds is a mask.
 pub const WW: u8 = 1;
@@ -41,7 +45,7 @@ pub struct DependencyGraph {
     pub transaction_count: usize,
     /// The first session or real-time hub.
     first_order_hub: usize,
-    starts: Vec<u32>,
+    offsets: RowOffsets,
     targets: Vec<u32>,
     kinds: Vec<u8>,
     keys: Vec<u32>,
@@ -66,7 +70,8 @@ impl DependencyGraph {
         DependencyGraph::from_edges(
             &edges,
             node_count,
-            (facts.count, first_order_hub),
+            facts.count,
+            first_order_hub,
             (facts.invoked.clone(), facts.returned.clone()),
         )
     }
@@ -74,28 +79,22 @@ impl DependencyGraph {
     fn from_edges(
         edges: &[Dependency],
         node_count: usize,
-        (transaction_count, first_order_hub): (usize, usize),
+        transaction_count: usize,
+        first_order_hub: usize,
         (invoked, returned): (Vec<i64>, Vec<i64>),
     ) -> DependencyGraph {
-        let mut starts = vec![0u32; node_count + 1];
-        for edge in edges {
-            starts[edge.source as usize + 1] += 1;
-        }
-        for index in 0..node_count {
-            starts[index + 1] += starts[index];
-        }
-        let mut next = starts.clone();
+        let offsets = RowOffsets::count(node_count, edges.iter().map(|edge| edge.source));
         let (mut targets, mut kinds) = (vec![0; edges.len()], vec![0; edges.len()]);
         let mut keys = vec![0; edges.len()];
-        for edge in edges {
-            let index = next[edge.source as usize] as usize;
-            next[edge.source as usize] += 1;
-            (targets[index], kinds[index], keys[index]) = (edge.target, edge.kind, edge.key);
-        }
+        offsets.scatter(edges.iter().map(|edge| (edge.source, edge)), |index, edge| {
+            targets[index] = edge.target;
+            kinds[index] = edge.kind;
+            keys[index] = edge.key;
+        });
         DependencyGraph {
             transaction_count,
             first_order_hub,
-            starts,
+            offsets,
             targets,
             kinds,
             keys,
@@ -138,7 +137,8 @@ impl DependencyGraph {
             DependencyGraph::from_edges(
                 &edges,
                 original_ids.len(),
-                (transaction_count, count_below(self.first_order_hub)),
+                transaction_count,
+                count_below(self.first_order_hub),
                 times,
             ),
             original_ids,
@@ -147,12 +147,13 @@ impl DependencyGraph {
 
     /// Returns the number of nodes, including hubs.
     pub fn len(&self) -> usize {
-        self.starts.len() - 1
+        self.offsets.row_count()
     }
 
     /// Returns the ids of a node's outgoing edges.
     pub fn edges(&self, node: u32) -> std::ops::Range<u32> {
-        self.starts[node as usize]..self.starts[node as usize + 1]
+        let range = self.offsets.range(node);
+        range.start as u32..range.end as u32
     }
 
     pub fn target(&self, edge: u32) -> u32 {
@@ -244,5 +245,69 @@ fn add_real_time_edges(facts: &Facts, edges: &mut Vec<Dependency>, node_count: &
             hub = Some(node);
         }
         edges.extend(hub.map(|node| order_edge(node, txn, HUB)));
+    }
+}
+
+/// An edge between two transactions. A path through hubs counts as one step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CycleStep {
+    pub source: u32,
+    pub target: u32,
+    pub kind: u8,
+    pub key: u32,
+}
+
+/// Converts (source, target, edge) triples into steps, merging each path through hubs into one step.
+pub fn collapse_hubs(graph: &DependencyGraph, edges: &[(u32, u32, u32)]) -> Vec<CycleStep> {
+    let mut steps: Vec<CycleStep> = Vec::new();
+    for &(source, target, edge) in edges {
+        let kind = graph.kind(edge);
+        match steps.last_mut() {
+            Some(last) if kind & HUB != 0 => last.target = target,
+            _ => steps.push(CycleStep { source, target, kind, key: graph.key(edge) }),
+        }
+    }
+    steps
+}
+
+/// The edges whose kind is in `mask`. If `gate` is set, an anti-dependency may only follow an edge whose kind
+/// is in it.
+///
+/// With a gate, node n has two states: 2n + 1 after a gate edge, and 2n after any other edge.
+#[derive(Clone, Copy)]
+pub struct MaskedGraph<'a> {
+    pub graph: &'a DependencyGraph,
+    pub mask: u8,
+    pub gate: Option<u8>,
+}
+
+impl FilteredGraph for MaskedGraph<'_> {
+    fn len(&self) -> usize {
+        self.graph.len() << u32::from(self.gate.is_some())
+    }
+
+    fn edges(&self, state: u32) -> Range<u32> {
+        self.graph.edges(self.node(state))
+    }
+
+    fn target(&self, state: u32, edge: u32) -> Option<u32> {
+        let is_gate_open = self.gate.is_none() || state & 1 == 1;
+        let (kind, target) = (self.graph.kind(edge), self.graph.target(edge));
+        if kind & (HUB | self.mask) == 0 {
+            return None;
+        }
+        match self.gate {
+            None => Some(target),
+            Some(_) if kind & HUB != 0 => Some(target << 1 | state & 1),
+            Some(_) if kind & (RW | PREDICATE) != 0 && !is_gate_open => None,
+            Some(gate) => Some(target << 1 | u32::from(kind & gate != 0)),
+        }
+    }
+}
+
+impl MaskedGraph<'_> {
+    /// Returns the node of a state.
+    pub fn node(&self, state: u32) -> u32 {
+        if self.gate.is_some() { state >> 1 } else { state }
     }
 }

@@ -2,9 +2,8 @@
 
 use std::collections::HashSet;
 
-use super::cycles::CycleStep;
 use super::facts::{Facts, Read};
-use super::graph::{Dependency, INFERRED_WW, PREDICATE, RW, WR, WW};
+use super::graph::{CycleStep, Dependency, INFERRED_WW, PREDICATE, RW, WR, WW};
 
 /// The kinds of non-cycle anomaly.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -7,8 +7,8 @@
 use super::facts::{EffectiveTransaction, Facts};
 use super::inference::{Anomaly, AnomalyKind, Inference};
 use super::observed_lists::{AppendSource, ListPrefix, ObservedLists};
-use super::transactions::{APPEND, READ, TransactionHistory, Transactions};
-use crate::history::reading::NIL;
+use super::transactions::{TransactionHistory, Transactions};
+use crate::history::reading::{APPEND, NIL, READ};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::{FastMap, FastSet};
 

@@ -113,8 +113,8 @@ fn relevant_transactions(facts: &Facts) -> Vec<u32> {
     let readers = facts.reads.iter().map(|read| (read.reader, read.key));
     let readers: Vec<(u32, u32)> =
         readers.chain(facts.ambiguous_reads.iter().map(|read| (read.reader, read.key))).collect();
-    let mut transactions: Vec<u32> = readers.iter().map(|read| read.0).collect();
-    transactions.extend(readers.iter().flat_map(|read| &facts.writers[read.1 as usize]));
+    let mut transactions: Vec<u32> = readers.iter().map(|&(reader, _)| reader).collect();
+    transactions.extend(readers.iter().flat_map(|&(_, key)| &facts.writers[key as usize]));
     transactions.sort_unstable();
     transactions.dedup();
     transactions
@@ -134,13 +134,16 @@ fn exclude_impossible_writers(
     let Some(session_order) = compute_precedence(&without_reads, session_base, budget)? else {
         return Ok(None);
     };
-    let mut positions = vec![0u32; base_order.0.node_count];
-    base_order.2.iter().zip(0u32..).for_each(|(&node, index)| positions[node as usize] = index);
+    let (base_polygraph, _, sorted_nodes) = &base_order;
+    let mut positions = vec![0u32; base_polygraph.node_count];
+    sorted_nodes.iter().zip(0u32..).for_each(|(&node, index)| positions[node as usize] = index);
     let (mut writers, mut excluded_writers) = (Vec::new(), Vec::new());
     for read in &facts.ambiguous_reads {
         budget.check()?;
         let mut excluded: Vec<(u32, ExcludedWriters)> = Vec::new();
         let mut remaining = Vec::new();
+        // Each function returns the transaction that rules a writer out: the reader, if the writer follows
+        // it, or else the latest visible transaction that overwrote the value.
         let [exclude_by_sessions, exclude_by_base] =
             [&session_order, &base_order].map(|(polygraph, precedence, _)| {
                 let candidates = ReadCandidates::new(
@@ -150,7 +153,7 @@ fn exclude_impossible_writers(
                     read,
                 );
                 let mut seen = candidates.visible_writers.clone();
-                seen.sort_unstable_by_key(|&writer| u32::MAX - positions[writer as usize]);
+                seen.sort_unstable_by_key(|&writer| std::cmp::Reverse(positions[writer as usize]));
                 move |writer: u32| {
                     let is_older = |&&overwriter: &&u32| {
                         overwriter != writer && (writer == 0 || precedence.reach.reaches(writer, overwriter))
@@ -176,7 +179,7 @@ fn exclude_impossible_writers(
             excluded.sort_by_key(|(writer, group)| {
                 (group.excluded_by != read.reader, group.needs_real_time, positions[*writer as usize])
             });
-            remaining.extend(excluded.pop().map(|last| last.0));
+            remaining.extend(excluded.pop().map(|(writer, _)| writer));
         }
         excluded_writers.extend(group_by_reason(excluded));
         writers.push(remaining);
@@ -194,7 +197,8 @@ fn group_by_reason(mut excluded: Vec<(u32, ExcludedWriters)>) -> Vec<ExcludedWri
     excluded.sort_by_key(reason);
     let merge = |group: &[(u32, ExcludedWriters)]| {
         let count = group.iter().filter(|(writer, _)| *writer != 0).count() as u32;
-        ExcludedWriters { count, ..group[0].1 }
+        let (_, first) = &group[0];
+        ExcludedWriters { count, ..*first }
     };
     excluded.chunk_by(|a, b| reason(a) == reason(b)).map(merge).collect()
 }

@@ -5,7 +5,7 @@
 //!   type;
 //! * `facts`, `subset`: the value-free history on which levels are checked;
 //! * `graph`, `checker`: the dependency graph and the queries on it;
-//! * `cycle_classes`, `cycles`, `view`, `reachability`, `real_time`: shortest cycles of each anomaly class;
+//! * `cycle_classes`, `cycles`, `reachability`, `real_time`: shortest cycles of each anomaly class;
 //! * `stale_reads`: weak levels with a known version order;
 //! * `weak`: levels up to causal consistency with an unknown version order;
 //! * `polygraph`: prefix consistency and stronger levels with an unknown version order;
@@ -34,7 +34,6 @@ pub mod timestamps;
 mod transactions;
 mod vector_clocks;
 pub mod versions;
-mod view;
 pub mod weak;
 
 pub use checker::DependencyChecker;

@@ -1,8 +1,10 @@
 //! The lists read from each key, and the version order that they imply.
 
+use super::facts::VersionEdge;
 use super::graph::{Dependency, HUB, RW};
 use super::inference::{Anomaly, AnomalyKind, Inference};
-use super::transactions::{APPEND, TransactionHistory};
+use super::transactions::TransactionHistory;
+use crate::history::reading::APPEND;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::{FastMap, FastSet};
 
@@ -258,7 +260,13 @@ impl ObservedLists {
             let last = self.versions[key].iter().rev().copied().find(|&writer| writer != 0).unwrap_or(0);
             for &writer in &writers {
                 inference.add_inferred_ww(key as u32, last, writer);
-                inference.facts.version_order.extend((last != writer).then_some((key as u32, last, writer)));
+                if last != writer {
+                    inference.facts.version_order.push(VersionEdge {
+                        key: key as u32,
+                        earlier: last,
+                        later: writer,
+                    });
+                }
             }
             add_anti_dependencies(key as u32, &readers[key], &writers, inference);
         }
@@ -317,7 +325,9 @@ fn add_write_chain(
             inference.add_ww(key, last_certain, writer);
         }
         if writer != previous {
-            inference.facts.version_order.extend((index < agreed_length).then_some((key, previous, writer)));
+            if index < agreed_length {
+                inference.facts.version_order.push(VersionEdge { key, earlier: previous, later: writer });
+            }
             if !is_certain || last_certain != previous {
                 inference.add_inferred_ww(key, previous, writer);
             }

@@ -2,15 +2,14 @@
 
 use std::collections::VecDeque;
 
-use super::cycles::{CycleStep, collapse_hubs};
-use super::graph::DependencyGraph;
-use super::view::MaskedGraph;
+use super::graph::{CycleStep, DependencyGraph, MaskedGraph, collapse_hubs};
+use crate::util::bit_set::FixedBitSet;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::{Components, FilteredGraph};
 
 /// Words per node, for batches of 512 goals.
 pub const BATCH_WORDS: usize = 8;
-pub type GoalSet = [u64; BATCH_WORDS];
+pub type GoalSet = FixedBitSet<BATCH_WORDS>;
 
 /// Reachability along the edge kinds in a mask.
 pub struct Reachability<'a> {
@@ -54,7 +53,7 @@ impl<'a> Reachability<'a> {
             let mut goals: Vec<u32> = Vec::new();
             let mut end = start;
             while end < pairs.len() {
-                let to = pairs[end].1;
+                let (_, to) = pairs[end];
                 if goals.last() != Some(&to) {
                     if goals.len() == BATCH_WORDS * 64 {
                         break;
@@ -70,7 +69,7 @@ impl<'a> Reachability<'a> {
                 while goals[bit] != to {
                     bit += 1;
                 }
-                answers[index] = bits[from as usize][bit / 64] >> (bit % 64) & 1 == 1;
+                answers[index] = bits[from as usize].contains(bit as u32);
             }
             start = end;
         }
@@ -92,9 +91,9 @@ impl<'a> Reachability<'a> {
         goals: &[u32],
         budget: &Budget,
     ) -> Result<Vec<GoalSet>, StopReason> {
-        let mut bits: Vec<GoalSet> = vec![[0; BATCH_WORDS]; self.graph.len()];
+        let mut bits = vec![GoalSet::EMPTY; self.graph.len()];
         for (bit, &goal) in goals.iter().enumerate() {
-            bits[goal as usize][bit / 64] |= 1 << (bit % 64);
+            bits[goal as usize].insert(bit as u32);
         }
         self.propagate(view, components, &mut bits, budget)?;
         Ok(bits)
@@ -104,23 +103,26 @@ impl<'a> Reachability<'a> {
     /// witness.
     pub fn find_path(&self, from: u32, to: u32) -> Vec<CycleStep> {
         let view = MaskedGraph { graph: self.graph, mask: self.mask, gate: None };
-        let mut parents: Vec<(u32, u32)> = vec![(u32::MAX, u32::MAX); self.graph.len()];
+        // Per node: the node and the edge by which the search reached it.
+        let mut parents = vec![u32::MAX; self.graph.len()];
+        let mut parent_edges = vec![u32::MAX; self.graph.len()];
         let mut queue = VecDeque::from([from]);
-        parents[from as usize].0 = from;
+        parents[from as usize] = from;
         while let Some(node) = queue.pop_front().filter(|&node| node != to) {
             for edge in self.graph.edges(node) {
                 let Some(next) = view.target(node, edge) else { continue };
-                if parents[next as usize].0 == u32::MAX {
-                    parents[next as usize] = (node, edge);
+                if parents[next as usize] == u32::MAX {
+                    parents[next as usize] = node;
+                    parent_edges[next as usize] = edge;
                     if self.graph.is_hub(next) { queue.push_front(next) } else { queue.push_back(next) }
                 }
             }
         }
         let mut edges = Vec::new();
         let mut current = to;
-        while current != from && parents[current as usize].0 != u32::MAX {
-            let (before, edge) = parents[current as usize];
-            edges.push((before, current, edge));
+        while current != from && parents[current as usize] != u32::MAX {
+            let before = parents[current as usize];
+            edges.push((before, current, parent_edges[current as usize]));
             current = before;
         }
         edges.reverse();
@@ -135,35 +137,22 @@ impl<'a> Reachability<'a> {
         bits: &mut [GoalSet],
         budget: &Budget,
     ) -> Result<(), StopReason> {
-        let mut start = 0;
-        while start < components.order.len() {
-            let component = components.component_of[components.order[start] as usize];
-            let mut end = start + 1;
-            while component != 0
-                && end < components.order.len()
-                && components.component_of[components.order[end] as usize] == component
-            {
-                end += 1;
-            }
-            let mut union: GoalSet = [0; BATCH_WORDS];
-            for &member in &components.order[start..end] {
-                merge(&mut union, &bits[member as usize]);
+        // Components come in reverse topological order, so the sets of their successors are complete.
+        for members in components.groups(0) {
+            let mut union = GoalSet::EMPTY;
+            for &member in members {
+                union.union_with(&bits[member as usize]);
                 for edge in self.graph.edges(member) {
                     if let Some(next) = view.target(member, edge) {
-                        merge(&mut union, &bits[next as usize]);
+                        union.union_with(&bits[next as usize]);
                     }
                 }
                 budget.tick(self.graph.edges(member).len() as u64 + 1)?;
             }
-            for &member in &components.order[start..end] {
+            for &member in members {
                 bits[member as usize] = union;
             }
-            start = end;
         }
         Ok(())
     }
-}
-
-fn merge(into: &mut GoalSet, from: &GoalSet) {
-    into.iter_mut().zip(from).for_each(|(into, from)| *into |= from);
 }

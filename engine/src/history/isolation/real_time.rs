@@ -4,6 +4,7 @@
 use super::cycle_classes::{AutomatonState, CycleClass, STATE_COUNT, reachable_states};
 use super::graph::{DATA, DependencyGraph, HUB, INFERRED_WW, PREDICATE, RW, WR, WW};
 use crate::util::budget::{Budget, StopReason};
+use crate::util::csr::Csr;
 
 /// Per product state: the earliest completion among the transactions that an accepted walk from it reaches.
 pub struct EarliestCompletions {
@@ -20,7 +21,7 @@ impl EarliestCompletions {
         budget: &Budget,
     ) -> Result<EarliestCompletions, StopReason> {
         let states = reachable_states(class);
-        let reverse_graph = ReverseGraph::new(graph);
+        let incoming_edges = index_incoming_edges(graph);
         let mut returns: Vec<Vec<i64>> = vec![Vec::new(); STATE_COUNT];
         for &state in &states {
             returns[state as usize] = vec![i64::MAX; graph.len()];
@@ -43,7 +44,7 @@ impl EarliestCompletions {
                 is_new
             });
             while let Some((node, state)) = worklist.pop() {
-                for (source, kind) in reverse_graph.edges(node) {
+                for &IncomingEdge { source, kind } in incoming_edges.row(node) {
                     budget.tick(1)?;
                     for &state in &previous_states[state as usize][kind_index(kind)] {
                         let earliest = &mut returns[state as usize][source as usize];
@@ -87,44 +88,21 @@ fn invert_transitions(class: CycleClass, states: &[AutomatonState]) -> Vec<Vec<V
     previous_states
 }
 
-/// The reversed graph, without session and real-time edges.
-struct ReverseGraph {
-    starts: Vec<u32>,
-    sources: Vec<u32>,
-    kinds: Vec<u8>,
+#[derive(Clone, Copy, Default)]
+#[repr(C, packed)] // five bytes instead of eight
+struct IncomingEdge {
+    source: u32,
+    kind: u8,
 }
 
-impl ReverseGraph {
-    fn new(graph: &DependencyGraph) -> ReverseGraph {
-        let mut starts = vec![0u32; graph.len() + 1];
-        let nodes = 0..graph.len() as u32;
-        let data_edges = || {
-            nodes.clone().flat_map(|node| graph.edges(node).map(move |edge| (node, edge))).filter(
-                |&(node, edge)| {
-                    let kind = graph.kind(edge);
-                    kind & DATA != 0 || (kind & HUB != 0 && !graph.is_order_hub(node))
-                },
-            )
-        };
-        for (_, edge) in data_edges() {
-            starts[graph.target(edge) as usize + 1] += 1;
-        }
-        for index in 0..graph.len() {
-            starts[index + 1] += starts[index];
-        }
-        let mut next = starts.clone();
-        let total = starts[graph.len()] as usize;
-        let (mut sources, mut kinds) = (vec![0; total], vec![0; total]);
-        for (node, edge) in data_edges() {
-            let position = &mut next[graph.target(edge) as usize];
-            (sources[*position as usize], kinds[*position as usize]) = (node, graph.kind(edge));
-            *position += 1;
-        }
-        ReverseGraph { starts, sources, kinds }
-    }
-
-    fn edges(&self, node: u32) -> impl Iterator<Item = (u32, u8)> + '_ {
-        let range = self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize;
-        range.map(|index| (self.sources[index], self.kinds[index]))
-    }
+/// Returns the edges into each node, without session and real-time edges.
+fn index_incoming_edges(graph: &DependencyGraph) -> Csr<IncomingEdge> {
+    let edges = (0..graph.len() as u32).flat_map(|source| {
+        graph.edges(source).filter_map(move |edge| {
+            let kind = graph.kind(edge);
+            let is_data_edge = kind & DATA != 0 || (kind & HUB != 0 && !graph.is_order_hub(source));
+            is_data_edge.then(|| (graph.target(edge), IncomingEdge { source, kind }))
+        })
+    });
+    Csr::from_pairs(graph.len(), edges)
 }

@@ -4,11 +4,9 @@
 //! and is listed separately. A read that no committed write explains is an anomaly.
 
 use super::facts::{AmbiguousRead, EffectiveTransaction, Facts, Read};
-use super::transactions::{READ, WRITE};
+use crate::history::reading::{FAIL, INFO, READ, WRITE};
 use crate::util::hashing::FastMap;
 
-const FAIL: u8 = 1;
-const INFO: u8 = 2;
 const NONE: u32 = u32::MAX;
 /// Further anomalies of a kind are only counted.
 const MAX_ANOMALIES_PER_KIND: usize = 100;
@@ -228,8 +226,9 @@ impl Analyzer<'_> {
                 continue;
             }
             let is_initial = value == self.columns.initial;
-            if self.last_writes[key as usize].0 == row {
-                if self.last_writes[key as usize].1 != value {
+            let (last_row, last_value) = self.last_writes[key as usize];
+            if last_row == row {
+                if last_value != value {
                     let is_known = is_initial
                         || self.columns.is_partial
                         || self.first_versions.contains_key(&(key, value));

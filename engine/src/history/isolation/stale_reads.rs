@@ -4,9 +4,8 @@
 //! are the axioms of Biswas and Enea (OOPSLA 2019), with the version order as the commit order of a key's
 //! writers. Unread versions may be unordered among themselves.
 
-use super::cycles::CycleStep;
-use super::facts::{Facts, Read};
-use super::graph::{DependencyGraph, NO_KEY, REAL_TIME, RW, SESSION, WR, WW};
+use super::facts::{Facts, Read, VersionEdge};
+use super::graph::{CycleStep, DependencyGraph, NO_KEY, REAL_TIME, RW, SESSION, WR, WW};
 use super::reachability::{BATCH_WORDS, GoalSet, Reachability};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::FastMap;
@@ -41,7 +40,7 @@ impl VersionRanks {
             writes: vec![Vec::new(); facts.count],
             versions: vec![Vec::new(); facts.writers.len()],
         };
-        for &(key, earlier, later) in &facts.version_order {
+        for &VersionEdge { key, earlier, later } in &facts.version_order {
             let is_partial = is_partially_ordered.get(key as usize).is_some_and(|&flag| flag);
             let rank = if is_partial { 1 } else { 1 + ranks.rank(key, earlier) };
             ranks.by_version.insert((key, later), rank);
@@ -65,11 +64,6 @@ impl VersionRanks {
     }
 }
 
-/// Groups the reads by reader.
-pub fn by_reader(facts: &Facts) -> impl Iterator<Item = &[Read]> {
-    facts.reads.chunk_by(|a, b| a.reader == b.reader)
-}
-
 fn step(source: u32, target: u32, kind: u8, key: u32) -> CycleStep {
     CycleStep { source, target, kind, key }
 }
@@ -81,7 +75,7 @@ pub fn find_fractured_read(
     visibility: Visibility,
     budget: &Budget,
 ) -> Result<Option<[CycleStep; 2]>, StopReason> {
-    for reads in by_reader(facts) {
+    for reads in facts.reads_by_reader() {
         for source in reads.iter().filter(|source| source.writer != 0) {
             let writes = &ranks.writes[source.writer as usize];
             budget.tick(1 + reads.len().min(writes.len()) as u64)?;
@@ -113,7 +107,7 @@ pub fn find_session_stale_read(
     budget: &Budget,
 ) -> Result<Option<[CycleStep; 2]>, StopReason> {
     let reads_by_txn: FastMap<u32, &[Read]> =
-        by_reader(facts).map(|reads| (reads[0].reader, reads)).collect();
+        facts.reads_by_reader().map(|reads| (reads[0].reader, reads)).collect();
     for session in &facts.sessions {
         let mut newest: FastMap<u32, (u32, u32)> = FastMap::default();
         for &txn in session {
@@ -168,8 +162,11 @@ pub fn find_lost_update(
     ranks: &VersionRanks,
     budget: &Budget,
 ) -> Result<Option<[CycleStep; 2]>, StopReason> {
-    let previous_writers: FastMap<(u32, u32), u32> =
-        facts.version_order.iter().map(|&(key, earlier, later)| ((key, later), earlier)).collect();
+    let previous_writers: FastMap<(u32, u32), u32> = facts
+        .version_order
+        .iter()
+        .map(|&VersionEdge { key, earlier, later }| ((key, later), earlier))
+        .collect();
     for read in &facts.reads {
         budget.tick(1)?;
         if let Some(&other) = previous_writers.get(&(read.key, read.reader)) {
@@ -197,15 +194,17 @@ pub fn find_causally_stale_read(
         .map(|(local, &global)| (global, local))
         .collect();
     let reads: Vec<&[Read]> =
-        by_reader(facts).filter(|reads| local_ids.contains_key(&reads[0].reader)).collect();
+        facts.reads_by_reader().filter(|reads| local_ids.contains_key(&reads[0].reader)).collect();
     let reach = Reachability::new(graph, mask);
     for batch in reads.chunks(BATCH_WORDS * 64) {
         let goals: Vec<u32> = batch.iter().map(|reads| local_ids[&reads[0].reader]).collect();
         let mut bits = reach.reachable_goals(&goals, budget)?;
         // A transaction's own writes do not make its external reads stale.
-        goals.iter().enumerate().for_each(|(bit, &goal)| bits[goal as usize][bit / 64] &= !(1 << (bit % 64)));
-        let mut by_key: FastMap<u32, Vec<(u32, usize, u32)>> = FastMap::default();
-        for (bit, reads) in batch.iter().enumerate() {
+        for (bit, &goal) in (0u32..).zip(&goals) {
+            bits[goal as usize].remove(bit);
+        }
+        let mut by_key: FastMap<u32, Vec<(u32, u32, u32)>> = FastMap::default();
+        for (bit, reads) in (0u32..).zip(batch) {
             for read in *reads {
                 let rank = ranks.rank(read.key, read.writer);
                 by_key.entry(read.key).or_default().push((rank, bit, read.reader));
@@ -214,15 +213,15 @@ pub fn find_causally_stale_read(
         for (key, mut reads) in by_key {
             reads.sort_unstable_by(|a, b| b.cmp(a));
             let mut newer = ranks.versions[key as usize].iter().rev().peekable();
-            let mut seen_by: GoalSet = [0; BATCH_WORDS];
+            let mut seen_by = GoalSet::EMPTY;
             for (rank, bit, reader) in reads {
                 while let Some(&(_, writer)) = newer.next_if(|&&(other_rank, _)| other_rank > rank) {
-                    let goals_reached =
-                        local_ids.get(&writer).map_or([0; BATCH_WORDS], |&node| bits[node as usize]);
-                    seen_by.iter_mut().zip(goals_reached).for_each(|(word, incoming)| *word |= incoming);
+                    if let Some(&node) = local_ids.get(&writer) {
+                        seen_by.union_with(&bits[node as usize]);
+                    }
                     budget.tick(BATCH_WORDS as u64)?;
                 }
-                if seen_by[bit / 64] >> (bit % 64) & 1 == 1 {
+                if seen_by.contains(bit) {
                     return Ok(build_witness(ranks, (key, rank, reader), &local_ids, &bits, bit, &reach));
                 }
             }
@@ -236,10 +235,10 @@ fn build_witness(
     (key, rank, reader): (u32, u32, u32),
     local_ids: &FastMap<u32, u32>,
     bits: &[GoalSet],
-    bit: usize,
+    bit: u32,
     reach: &Reachability,
 ) -> Option<Vec<CycleStep>> {
-    let reaches_reader = |node: u32| bits[node as usize][bit / 64] >> (bit % 64) & 1 == 1;
+    let reaches_reader = |node: u32| bits[node as usize].contains(bit);
     let newer = ranks.versions[key as usize]
         .iter()
         .filter(|&&(other_rank, writer)| other_rank > rank && writer != reader);

@@ -1,6 +1,6 @@
 //! Restricts a history to a subset of its transactions, for witness minimisation.
 
-use super::facts::{AmbiguousRead, Facts, Read};
+use super::facts::{AmbiguousRead, Facts, Read, VersionEdge};
 use crate::util::hashing::FastMap;
 
 const REMOVED: u32 = u32::MAX;
@@ -85,7 +85,7 @@ fn restrict_ambiguous_reads(facts: &Facts, new_ids: &[u32]) -> (Vec<AmbiguousRea
 
 /// Reattaches each kept indeterminate transaction to its last kept session predecessor.
 fn restrict_branches(facts: &Facts, new_ids: &[u32]) -> Vec<(u32, u32)> {
-    let kept = facts.branches.iter().filter(|branch| new_ids[branch.1 as usize] != REMOVED);
+    let kept = facts.branches.iter().filter(|&&(_, after)| new_ids[after as usize] != REMOVED);
     kept.filter_map(|&(before, after)| {
         let session = facts.sessions.iter().find(|session| session.contains(&before))?;
         let end = session.iter().position(|&other| other == before)?;
@@ -96,23 +96,32 @@ fn restrict_branches(facts: &Facts, new_ids: &[u32]) -> Vec<(u32, u32)> {
 }
 
 /// Returns the version order among the kept transactions, including order implied through removed ones.
-fn restrict_version_order(facts: &Facts, new_ids: &[u32]) -> Vec<(u32, u32, u32)> {
+fn restrict_version_order(facts: &Facts, new_ids: &[u32]) -> Vec<VersionEdge> {
     if facts.version_order.is_empty() {
         return Vec::new();
     }
     let mut sorted = facts.version_order.clone();
     sorted.sort_unstable();
     let successors = |key: u32, earlier: u32| {
-        let start = sorted.partition_point(|edge| (edge.0, edge.1) < (key, earlier));
-        sorted[start..].iter().take_while(move |edge| (edge.0, edge.1) == (key, earlier)).map(|edge| edge.2)
+        let start = sorted.partition_point(|edge| (edge.key, edge.earlier) < (key, earlier));
+        sorted[start..]
+            .iter()
+            .take_while(move |edge| (edge.key, edge.earlier) == (key, earlier))
+            .map(|edge| edge.later)
     };
     let mut order = Vec::new();
-    for &(key, earlier, _) in sorted.iter().filter(|edge| new_ids[edge.1 as usize] != REMOVED) {
+    for &VersionEdge { key, earlier, .. } in
+        sorted.iter().filter(|edge| new_ids[edge.earlier as usize] != REMOVED)
+    {
         let mut worklist: Vec<u32> = successors(key, earlier).collect();
         let mut seen = worklist.clone();
         while let Some(later) = worklist.pop() {
             if new_ids[later as usize] != REMOVED {
-                order.push((key, new_ids[earlier as usize], new_ids[later as usize]));
+                order.push(VersionEdge {
+                    key,
+                    earlier: new_ids[earlier as usize],
+                    later: new_ids[later as usize],
+                });
                 continue;
             }
             for next in successors(key, later) {

@@ -3,17 +3,9 @@
 //! Follows Chronos ("Online Timestamp-based Transactional Isolation Checking of Database Systems", Li et al.,
 //! ICDE 2025, arXiv 2504.01477). It compares values, not writers, so values need not be unique.
 
+use crate::history::reading::{APPEND, ATOM_BASE, COMPOUND_BASE, FAIL, NEVER, NIL, OK, READ, WRITE};
 use crate::util::hashing::{FastMap, FastSet};
 
-const READ: u8 = 0;
-const WRITE: u8 = 1;
-const APPEND: u8 = 2;
-const OK: u8 = 0;
-const FAIL: u8 = 1;
-const NIL: i64 = i64::MIN;
-const COMPOUND: i64 = 1 << 61;
-const ATOM: i64 = 1 << 62;
-const NEVER: i64 = i64::MAX;
 /// Further anomalies of a kind are only counted.
 const MAX_ANOMALIES_PER_KIND: u64 = 100;
 
@@ -104,11 +96,24 @@ struct Replay<'a> {
     mode: Mode,
     keys: FastMap<i64, u32>,
     cells: Vec<KeyState>,
-    /// Per key: the (row, last write, appends) of the transaction being replayed.
-    own_writes: Vec<(u32, i64, Vec<i64>)>,
+    /// Per key: the uncommitted writes of the last transaction that wrote it.
+    own_writes: Vec<OwnWrites>,
     /// The (key, value) pairs that transactions without timestamps may have written.
     unstamped_writes: FastSet<(i64, i64)>,
     report: ReplayReport,
+}
+
+/// What one transaction has written to one key so far.
+struct OwnWrites {
+    row: u32,
+    last_value: i64,
+    appends: Vec<i64>,
+}
+
+impl OwnWrites {
+    fn new(row: u32) -> OwnWrites {
+        OwnWrites { row, last_value: NIL, appends: Vec::new() }
+    }
 }
 
 /// Replays the unaborted transactions that have timestamps. Fails if the columns are malformed.
@@ -182,7 +187,7 @@ fn validate(columns: &TimestampedColumns) -> Result<(), String> {
         && columns
             .value
             .iter()
-            .all(|&value| !(COMPOUND..ATOM).contains(&value) || value - COMPOUND < compounds);
+            .all(|&value| !(COMPOUND_BASE..ATOM_BASE).contains(&value) || value - COMPOUND_BASE < compounds);
     if !lists_valid {
         return Err("lists of a history do not fit its table of values".into());
     }
@@ -208,7 +213,7 @@ impl Replay<'_> {
                 writer: None,
                 commit_timestamp: i64::MIN,
             });
-            own_writes.push((u32::MAX, NIL, Vec::new()));
+            own_writes.push(OwnWrites::new(u32::MAX));
             cells.len() as u32 - 1
         }) as usize
     }
@@ -277,12 +282,12 @@ impl Replay<'_> {
         for micro_op in self.micro_ops(row) {
             let (key, value) = (self.columns.key[micro_op], self.columns.value[micro_op]);
             let cell = self.cell_index(key);
-            if self.own_writes[cell].0 != row && self.columns.kind[micro_op] != READ {
-                self.own_writes[cell] = (row, NIL, Vec::new());
+            if self.own_writes[cell].row != row && self.columns.kind[micro_op] != READ {
+                self.own_writes[cell] = OwnWrites::new(row);
             }
             match self.columns.kind[micro_op] {
-                WRITE => self.own_writes[cell].1 = value,
-                APPEND => self.own_writes[cell].2.push(value),
+                WRITE => self.own_writes[cell].last_value = value,
+                APPEND => self.own_writes[cell].appends.push(value),
                 _ if self.columns.outcome[row as usize] == OK => {
                     self.report.reads += 1;
                     self.check_read(row, micro_op, cell);
@@ -293,27 +298,27 @@ impl Replay<'_> {
     }
 
     fn items(&self, value: i64) -> Option<&[i64]> {
-        let row = usize::try_from(value.checked_sub(COMPOUND)?).ok().filter(|_| value < ATOM)?;
+        let row = usize::try_from(value.checked_sub(COMPOUND_BASE)?).ok().filter(|_| value < ATOM_BASE)?;
         Some(&self.columns.items[self.columns.bounds[row] as usize..self.columns.bounds[row + 1] as usize])
     }
 
     fn check_read(&mut self, row: u32, micro_op: usize, cell: usize) {
         let value = self.columns.value[micro_op];
-        let has_own_write = self.own_writes[cell].0 == row;
+        let has_own_write = self.own_writes[cell].row == row;
         let stored = &self.cells[cell];
         let list = self.items(value);
         let is_list = !stored.list.is_empty()
             || list.is_some()
-            || (has_own_write && !self.own_writes[cell].2.is_empty());
+            || (has_own_write && !self.own_writes[cell].appends.is_empty());
         let (is_valid, is_internal) = if is_list {
             let read = list.unwrap_or_default();
-            let own_appends: &[i64] = if has_own_write { &self.own_writes[cell].2 } else { &[] };
+            let own_appends: &[i64] = if has_own_write { &self.own_writes[cell].appends } else { &[] };
             let is_valid = read.len() == stored.list.len() + own_appends.len()
                 && read.starts_with(&stored.list)
                 && read.ends_with(own_appends);
             (is_valid, !read.ends_with(own_appends))
         } else if has_own_write {
-            (value == self.own_writes[cell].1, true)
+            (value == self.own_writes[cell].last_value, true)
         } else {
             (value == stored.value, false)
         };

@@ -2,14 +2,7 @@
 
 use std::collections::HashMap;
 
-/// Micro-operation kinds, numbered as in `dscheck.histories.history`.
-pub const READ: u8 = 0;
-pub const WRITE: u8 = 1;
-pub const APPEND: u8 = 2;
-
-/// Outcomes, numbered as in `dscheck.histories.history`.
-pub const OK: u8 = 0;
-pub const FAIL: u8 = 1;
+use crate::history::reading::{FAIL, OK};
 
 /// The columns passed from Python, with rows in invocation order.
 #[derive(Default)]

@@ -3,18 +3,26 @@
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
 
-/// Marks a node that belongs to no chain.
-pub const NO_CHAIN: u32 = u32::MAX;
+/// A node's chain, and its zero-based position in that chain.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ChainPosition {
+    pub chain: u32,
+    pub position: u32,
+}
+
+impl ChainPosition {
+    /// Marks a node that belongs to no chain.
+    pub const NONE: ChainPosition = ChainPosition { chain: u32::MAX, position: u32::MAX };
+}
 
 /// Returns a row per node that counts, for each chain, the nodes that reach it (itself included).
 ///
-/// `order` is a topological order. `chain_positions` gives each node's (chain, position); nodes beyond its
-/// end belong to no chain.
+/// `order` is a topological order. Nodes beyond the end of `chain_positions` belong to no chain.
 pub fn compute_vector_clocks(
     graph: &Digraph,
     order: &[u32],
     chains: usize,
-    chain_positions: &[(u32, u32)],
+    chain_positions: &[ChainPosition],
     budget: &Budget,
 ) -> Result<Vec<u32>, StopReason> {
     budget.check_memory((graph.len() * chains * 4) as u64)?;
@@ -23,10 +31,9 @@ pub fn compute_vector_clocks(
     for &node in order {
         budget.check()?;
         let row = &mut rows[node as usize * chains..][..chains];
-        if let Some(&(chain, position)) =
-            chain_positions.get(node as usize).filter(|entry| entry.0 != NO_CHAIN)
-        {
-            row[chain as usize] = position + 1;
+        let own = chain_positions.get(node as usize).copied().unwrap_or(ChainPosition::NONE);
+        if own != ChainPosition::NONE {
+            row[own.chain as usize] = own.position + 1;
         }
         clock.copy_from_slice(row);
         for &next in graph.successors(node) {

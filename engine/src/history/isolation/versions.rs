@@ -3,7 +3,7 @@
 //!
 //! A transaction that reads a version of a key and writes that key installs a later version.
 
-use super::facts::Facts;
+use super::facts::{Facts, VersionEdge};
 use super::inference::{Anomaly, AnomalyKind, Coverage, Inference};
 use super::observed_lists::add_anti_dependencies;
 use crate::util::budget::{Budget, StopReason};
@@ -13,7 +13,7 @@ use crate::util::hashing::FastMap;
 pub fn infer_dependencies(facts: &Facts, budget: &Budget) -> Result<Inference, StopReason> {
     let key_count = facts.writers.len();
     let mut ordered_pairs: Vec<Vec<(u32, u32)>> = vec![Vec::new(); key_count];
-    for &(key, earlier, later) in &facts.version_order {
+    for &VersionEdge { key, earlier, later } in &facts.version_order {
         ordered_pairs[key as usize].push((earlier, later));
     }
     let mut writes: Vec<(u32, u32)> = Vec::new();
@@ -61,7 +61,7 @@ fn infer_key_dependencies(
             let mut next: FastMap<u32, u32> = FastMap::default();
             for (&later, earlier) in order.iter().zip(std::iter::once(0).chain(order.iter().copied())) {
                 inference.add_inferred_ww(key, earlier, later);
-                inference.facts.version_order.push((key, earlier, later));
+                inference.facts.version_order.push(VersionEdge { key, earlier, later });
                 next.insert(earlier, later);
             }
             for (source, reader) in readers {
@@ -73,12 +73,16 @@ fn infer_key_dependencies(
         }
         Some(_) => inference.coverage.partially_ordered_keys += u32::from(writers.len() > 1),
         None => {
-            let rows = [facts.row[pairs[0].1 as usize], facts.row[pairs[pairs.len() - 1].1 as usize]];
+            let rows = [pairs[0], pairs[pairs.len() - 1]].map(|(_, later)| facts.row[later as usize]);
             inference.anomalies.push(Anomaly::new(AnomalyKind::CyclicVersions, key, 0, 0, rows));
         }
     }
     inference.is_partially_ordered[key as usize] = true;
-    inference.facts.version_order.extend(pairs.iter().map(|&(earlier, later)| (key, earlier, later)));
+    inference.facts.version_order.extend(pairs.iter().map(|&(earlier, later)| VersionEdge {
+        key,
+        earlier,
+        later,
+    }));
     for &(earlier, later) in pairs {
         inference.add_inferred_ww(key, earlier, later);
     }
@@ -86,12 +90,14 @@ fn infer_key_dependencies(
         let from = pairs.partition_point(|&(earlier, _)| earlier < version);
         pairs[from..].iter().take_while(move |&&(earlier, _)| earlier == version).map(|&(_, later)| later)
     };
-    for versions in readers.chunk_by(|a, b| a.0 == b.0) {
-        let version_readers: Vec<u32> = versions.iter().map(|&(_, reader)| reader).collect();
-        let mut overwriters: Vec<u32> = later(versions[0].0).collect();
-        if versions[0].0 == 0 {
+    for reads in readers.chunk_by(|(version, _), (next_version, _)| version == next_version) {
+        let (version, _) = reads[0];
+        let version_readers: Vec<u32> = reads.iter().map(|&(_, reader)| reader).collect();
+        let mut overwriters: Vec<u32> = later(version).collect();
+        if version == 0 {
+            // The initial version is overwritten by every write that follows no other.
             let mut non_first: Vec<u32> =
-                pairs.iter().filter(|pair| pair.0 != 0).map(|pair| pair.1).collect();
+                pairs.iter().filter(|&&(earlier, _)| earlier != 0).map(|&(_, later)| later).collect();
             non_first.sort_unstable();
             overwriters =
                 writers.iter().copied().filter(|writer| non_first.binary_search(writer).is_err()).collect();
@@ -106,7 +112,7 @@ fn infer_key_dependencies(
 /// cyclic.
 fn find_chain(writers: &[u32], pairs: &[(u32, u32)]) -> Option<Vec<u32>> {
     let mut in_degrees: FastMap<u32, usize> = writers.iter().map(|&writer| (writer, 0)).collect();
-    for (_, later) in pairs.iter().filter(|pair| pair.0 != 0) {
+    for (_, later) in pairs.iter().filter(|&&(earlier, _)| earlier != 0) {
         *in_degrees.entry(*later).or_default() += 1;
     }
     let mut ready: Vec<u32> =
@@ -119,7 +125,7 @@ fn find_chain(writers: &[u32], pairs: &[(u32, u32)]) -> Option<Vec<u32>> {
             order.push(writer);
         }
         let start = pairs.partition_point(|&(earlier, _)| earlier < writer);
-        for (_, later) in pairs[start..].iter().take_while(|pair| pair.0 == writer) {
+        for (_, later) in pairs[start..].iter().take_while(|&&(earlier, _)| earlier == writer) {
             let count = in_degrees.entry(*later).or_default();
             *count = count.saturating_sub(1);
             if *count == 0 {

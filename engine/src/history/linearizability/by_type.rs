@@ -1,13 +1,11 @@
 //! Type-specific linearizability checking: partitions a history by key and runs the data type's algorithm on
 //! each object.
 
-use super::collections;
 pub use super::collections::{Compounds, Discipline};
-use super::grouping;
 use super::history::{CodeIds, Operation, Response, Role, assign_positions};
-use super::registers;
 use super::verdict::{Unsupported, Verdict};
 use super::witness::{self, Checker, Grouping, HasTime, Witness};
+use super::{collections, grouping, registers};
 use crate::history::reading::NIL;
 
 /// The data type, which selects the algorithm.

@@ -52,6 +52,19 @@ impl Operation {
     }
 }
 
+/// A point in time, and the operation whose invocation or completion determines it. Ordered by position.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Event {
+    pub position: u32,
+    pub op_index: u32,
+}
+
+impl Event {
+    pub fn new(position: u32, op_index: u32) -> Event {
+        Event { position, op_index }
+    }
+}
+
 /// Assigns consecutive ids to value codes, in order of first use.
 #[derive(Default)]
 pub struct CodeIds {

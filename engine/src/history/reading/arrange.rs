@@ -2,10 +2,9 @@
 //! row.
 
 use super::columns::{Columns, NEVER};
-use super::error::ReadError;
+use super::error::{ReadError, show};
 use super::processes::Processes;
 use super::recorder::{Order, Recorder};
-use super::show::show;
 
 impl Recorder {
     /// Validates the recorded history and returns its columns.

@@ -5,10 +5,9 @@ use super::Pool;
 use super::columns::{Columns, INFO, OK};
 use super::error::ReadError;
 use super::micro_operations::ADD;
-use super::operation::FormatOptions;
 use super::pool::{BOOL, Kind, NIL, TEXT};
 use super::recorder::{Payload, RawEvent, Recorder};
-use super::vocabulary::{DeclaredFunctions, Meaning};
+use super::vocabulary::{DeclaredFunctions, Meaning, Vocabulary};
 use std::collections::{HashMap, HashSet};
 
 /// Moves the keys of `[key value]` pairs, as recorded by `jepsen.independent`, into the key column.
@@ -68,7 +67,7 @@ fn implies_keys(columns: &Columns, declared: &DeclaredFunctions) -> bool {
             .function
             .iter()
             .zip(&columns.argument)
-            .filter(|call| *call.0 as usize == number)
+            .filter(|&(&function, _)| function as usize == number)
             .peekable();
         calls.peek().is_some()
             && calls.all(|(_, &argument)| match pair(pool, argument) {
@@ -82,8 +81,8 @@ fn implies_keys(columns: &Columns, declared: &DeclaredFunctions) -> bool {
 /// Clears update results that only echo the argument and, in Jepsen histories, the arguments of functions
 /// that take none, unless they may be keys.
 ///
-/// A boolean is never treated as an echo. Other results (a rank, a score, a new sum) may equal the argument by
-/// coincidence.
+/// A boolean is never treated as an echo. Other results (a rank, a score, a new sum) may equal the argument
+/// by coincidence.
 pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunctions) {
     let mark_functions = |names: &[String]| -> Vec<bool> {
         columns.functions.iter().map(|name| names.contains(name)).collect()
@@ -218,5 +217,40 @@ pub(super) fn pair(pool: &Pool, code: i64) -> Option<(i64, i64)> {
     match pool.items_of(code, Kind::List) {
         Some(&[first, second]) => Some((first, second)),
         _ => None,
+    }
+}
+
+/// The conventions that differ between formats.
+pub struct FormatOptions {
+    /// Whether unknown fields are refused.
+    pub strict: bool,
+    /// Whether functions have the names that Jepsen's workloads give them.
+    pub jepsen: bool,
+    /// Whether results are taken literally, and only the field `txn` has micro-operations.
+    pub exact: bool,
+    pub vocabulary: Vocabulary,
+}
+
+impl FormatOptions {
+    /// Translates a recorded function name by the user's vocabulary, and then by Jepsen's.
+    #[inline]
+    pub fn function<'a>(&'a self, name: &'a str) -> &'a str {
+        let name = self.vocabulary.function(name).unwrap_or(name);
+        if self.jepsen { canonical_name(name) } else { name }
+    }
+}
+
+/// Translates Jepsen's name of a function to that of the specifications.
+fn canonical_name(name: &str) -> &str {
+    match name {
+        "r" => "read",
+        "w" => "write",
+        "compare-and-set" => "cas",
+        "lock" => "acquire",
+        "unlock" => "release",
+        "increment" => "inc",
+        "decrement" => "dec",
+        "transaction" => "txn",
+        _ => name,
     }
 }

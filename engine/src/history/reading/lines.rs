@@ -1,6 +1,10 @@
-//! A vectorisable scan of line beginnings, which lets clean files bypass the normalising stage.
+//! A fast test for files in which every line begins an object.
+//!
+//! Other files must be normalised before they are parsed. The inner loop has no branches, so that the
+//! compiler vectorises it.
 
-/// Returns the number of line feeds in `bytes` if each is last, or followed by `{`, `opener` or a line feed.
+/// Returns the number of line feeds in `bytes`, or `None` if one of them is followed by a byte other than
+/// `{`, `opener` or another line feed.
 pub fn count_object_lines(bytes: &[u8], opener: u8) -> Option<usize> {
     // The count of a block fits into a byte.
     const BLOCK: usize = 224;

@@ -1,17 +1,16 @@
 //! Parser for Jepsen's text logs: one event per line, with tab-separated process, type, function and value.
 //!
-//! `history.txt` contains only events. In logs, events follow the logger name `jepsen.util` and are mixed with
-//! lines from other loggers. The etcd tests put a dash after the logger name, and record a compare-and-set
-//! mismatch as a failure.
+//! `history.txt` contains only events. In logs, events follow the logger name `jepsen.util` and are mixed
+//! with lines from other loggers. The etcd tests put a dash after the logger name, and record a
+//! compare-and-set mismatch as a failure.
 
 use super::Pool;
 use super::clojure::skip_form;
 use super::columns::{NEVER, OK};
-use super::conventions::{apply_meaning, error_code};
+use super::conventions::{FormatOptions, apply_meaning, error_code};
 use super::edn::Edn;
 use super::error::ReadError;
-use super::operation::FormatOptions;
-use super::payload::parse_micro_ops;
+use super::operation::parse_micro_ops;
 use super::pool::{Kind, NIL};
 use super::recorder::{Payload, Phase, RawEvent, Recorder, outcome};
 use super::text::{Syntax, Text};

@@ -1,7 +1,9 @@
-//! Per-process state kept while a history is recorded.
+//! Per-process state kept while a history is recorded, and validation of event indices.
 
-use super::pool::{ATOM_BASE, NIL};
 use std::collections::HashMap;
+
+use super::error::ReadError;
+use super::pool::{ATOM_BASE, NIL};
 
 /// Sentinel for "no row".
 pub const NONE: u32 = u32::MAX;
@@ -19,7 +21,8 @@ pub struct ProcessState {
     /// The index of its last event, if events have indices.
     pub index: Option<i64>,
     /// The end time and the key of its last drained operation.
-    pub drained: (i64, i64),
+    pub drained_end: i64,
+    pub drained_key: i64,
 }
 
 /// All processes of a history.
@@ -33,6 +36,7 @@ pub struct Processes {
     pub all: Vec<ProcessState>,
 }
 
+/// Process IDs below this index a vector; larger ones go into a hash map.
 const SMALL: usize = 1 << 16;
 
 impl Processes {
@@ -44,7 +48,8 @@ impl Processes {
             time: i64::MIN,
             line: 0,
             index: None,
-            drained: (i64::MIN, NIL),
+            drained_end: i64::MIN,
+            drained_key: NIL,
         };
         let next = self.all.len() as u32 + 1;
         let (known, first) =
@@ -63,5 +68,34 @@ impl Processes {
             self.all.push(new);
         }
         &mut self.all[*number as usize - 1]
+    }
+}
+
+/// Checks that event indices increase.
+#[derive(Default)]
+pub struct Indices {
+    first: Option<i64>,
+    last: Option<i64>,
+    /// Whether each process numbers its own events. If so, only the line order relates events of different
+    /// processes.
+    pub by_process: bool,
+}
+
+impl Indices {
+    /// Checks the index of the next event. `before` is the previous index in the same process.
+    ///
+    /// Indices are treated as per process once a second process starts with the history's first index.
+    pub fn check(&mut self, index: i64, before: Option<i64>, line: u64) -> Result<(), ReadError> {
+        self.by_process |= before.is_none() && self.first == Some(index);
+        let last = if self.by_process { before } else { self.last };
+        if let Some(last) = last.filter(|&last| index <= last) {
+            let message = if index == last { "duplicate index" } else { "indices run backwards: index" };
+            let message = format!("{message} {index} follows index {last}");
+            let fix = "put the lines in the order of their indices, or leave the indices out if the lines are right";
+            return Err(ReadError::line(line, message).fix(fix));
+        }
+        self.first = self.first.or(Some(index));
+        self.last = Some(index);
+        Ok(())
     }
 }

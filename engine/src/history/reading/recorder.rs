@@ -1,13 +1,12 @@
 //! Pairs invocations and completions into operations, and rejects malformed histories.
 
+use std::collections::HashMap;
+
 use super::columns::{Columns, FAIL, INFO, NEVER, Note, OK};
-use super::error::ReadError;
-use super::indices::Indices;
+use super::error::{ReadError, show};
 use super::micro_operations::{READ, SCAN};
 use super::pool::NIL;
-use super::processes::{NONE, Processes};
-use super::show::show;
-use std::collections::HashMap;
+use super::processes::{Indices, NONE, Processes};
 
 /// The limit on pending operations without a process, per function, when matching a completion.
 const MAX_ANONYMOUS_PENDING: usize = 1000;
@@ -353,8 +352,8 @@ impl Recorder {
         if let Payload::Code(argument) = event.argument
             && argument != columns.argument[row]
         {
-            let (actual, expected) =
-                (show(&columns.pool, argument), show(&columns.pool, columns.argument[row]));
+            let actual = show(&columns.pool, argument);
+            let expected = show(&columns.pool, columns.argument[row]);
             let message =
                 format!("a return with argument {actual}, but it was invoked in line {line} with {expected}");
             return Err(ReadError::line(event.line, message));
@@ -374,10 +373,11 @@ impl Recorder {
             let invoked_ops = (first as usize..)
                 .map(|at| (columns.micro_kind[at], columns.micro_key[at], columns.micro_value[at]));
             count as usize == micro_ops.len()
-                && micro_ops.iter().zip(invoked_ops).all(|(event, invoked_ops)| {
-                    let reads = event.0 == READ || event.0 == SCAN;
-                    (event.0, event.1) == (invoked_ops.0, invoked_ops.1)
-                        && (reads || event.2 == invoked_ops.2)
+                && micro_ops.iter().zip(invoked_ops).all(|(&(kind, key, value), invoked)| {
+                    let (invoked_kind, invoked_key, invoked_value) = invoked;
+                    // The invocation of a read has no value yet.
+                    let is_read = kind == READ || kind == SCAN;
+                    kind == invoked_kind && key == invoked_key && (is_read || value == invoked_value)
                 })
         };
         let pending = self.anonymous.entry(function).or_default();

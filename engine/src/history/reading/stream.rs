@@ -1,11 +1,12 @@
 //! Incremental history reader: parses the complete part of each chunk and buffers the rest.
 
+use super::conventions::FormatOptions;
 use super::edn::Edn;
 use super::error::ReadError;
-use super::indices::Indices;
 use super::json::Json;
 use super::log;
-use super::operation::{FormatOptions, operation};
+use super::operation::operation;
+use super::processes::Indices;
 use super::recorder::{Order, Recorder};
 use super::text::{Syntax, Text};
 

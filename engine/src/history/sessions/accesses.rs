@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use crate::util::csr::Csr;
 use crate::util::hashing::FastMap;
 
 /// No access.
@@ -341,8 +342,9 @@ impl Accesses {
             let is_write = columns.is_write[access] != 0;
             let is_pending = columns.flags[access] & PENDING != 0;
             if is_write && is_pending && !observed[access] {
-                let (key, begin, start_time) =
-                    (sources.key[access], columns.begin[access], columns.start_time[access]);
+                let key = sources.key[access];
+                let begin = columns.begin[access];
+                let start_time = columns.start_time[access];
                 accesses.unobserved_writes.push(UnobservedWrite { key, begin, start_time });
             } else if is_write
                 || (sources.source[access] != NONE && (!is_pending_cas_read(access) || observed[access + 1]))
@@ -355,8 +357,8 @@ impl Accesses {
         accesses.is_unordered =
             accesses.input_index.iter().map(|&access| accesses.is_unordered[access as usize]).collect();
         let map_pair = |&(first, second): &(u32, u32)| {
-            let pair = (new_indices[first as usize], new_indices[second as usize]);
-            (pair.0 != NONE && pair.1 != NONE).then_some(pair)
+            let (first, second) = (new_indices[first as usize], new_indices[second as usize]);
+            (first != NONE && second != NONE).then_some((first, second))
         };
         accesses.write_order.extend(columns.write_order.iter().filter_map(map_pair));
         accesses.write_order.extend(write_order.iter().filter_map(map_pair));
@@ -470,23 +472,9 @@ impl Accesses {
         self.input_index.len()
     }
 
-    /// Returns the writes grouped by key, as (offsets per key, accesses).
-    pub fn writes_by_key(&self) -> (Vec<u32>, Vec<u32>) {
-        let mut offsets = vec![0u32; self.key_count + 1];
-        let writes = || (0..self.len()).filter(|&access| self.is_write[access]);
-        for access in writes() {
-            offsets[self.key[access] as usize + 1] += 1;
-        }
-        for key in 0..self.key_count {
-            offsets[key + 1] += offsets[key];
-        }
-        let mut cursors = offsets.clone();
-        let mut order = vec![0u32; offsets[self.key_count] as usize];
-        for access in writes() {
-            let next = &mut cursors[self.key[access] as usize];
-            order[*next as usize] = access as u32;
-            *next += 1;
-        }
-        (offsets, order)
+    /// Returns the writes grouped by key.
+    pub fn writes_by_key(&self) -> Csr<u32> {
+        let writes = (0..self.len()).filter(|&access| self.is_write[access]);
+        Csr::from_pairs(self.key_count, writes.map(|access| (self.key[access], access as u32)))
     }
 }

@@ -5,6 +5,7 @@
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use crate::util::budget::{Budget, StopReason};
+use crate::util::csr::Csr;
 use crate::util::digraph::Digraph;
 use crate::util::hashing::FastMap;
 
@@ -91,8 +92,7 @@ struct CausalChecker<'a> {
     /// The vector clock of each write, indexed by `clock_index`.
     write_clocks: Vec<u32>,
     clock_index: Vec<u32>,
-    offsets: Vec<u32>,
-    writes: Vec<u32>,
+    writes_by_key: Csr<u32>,
     /// Per read of a list: the appends from `Accesses::list_reads`.
     list_writes: FastMap<u32, Vec<u32>>,
     /// Conflict edges as (write, later write, read), where the read returned the later write and has the
@@ -108,11 +108,12 @@ impl<'a> CausalChecker<'a> {
         budget: &Budget,
     ) -> Result<CausalChecker<'a>, StopReason> {
         let width = accesses.session_count;
-        let (offsets, writes) = accesses.writes_by_key();
+        let writes_by_key = accesses.writes_by_key();
+        let write_count = writes_by_key.items().len();
         let mut clock_index = vec![NONE; accesses.len()];
         let write_accesses = (0..accesses.len()).filter(|&access| accesses.is_write[access]);
         write_accesses.enumerate().for_each(|(index, access)| clock_index[access] = index as u32);
-        let bytes = 4 * (writes.len() as u64 + width as u64) * width as u64;
+        let bytes = 4 * (write_count as u64 + width as u64) * width as u64;
         if bytes > budget.memory_limit().unwrap_or(DEFAULT_MAX_CLOCK_BYTES) {
             return Err(StopReason::Memory);
         }
@@ -126,10 +127,9 @@ impl<'a> CausalChecker<'a> {
             require_convergence,
             width,
             session_clocks: vec![0; width * width],
-            write_clocks: vec![0; width * writes.len()],
+            write_clocks: vec![0; width * write_count],
             clock_index,
-            offsets,
-            writes,
+            writes_by_key,
             list_writes,
             conflicts: Vec::new(),
         })
@@ -202,8 +202,7 @@ impl<'a> CausalChecker<'a> {
     /// Checks a read against each session's last write to its key in the read's causal past.
     fn check_read(&mut self, read: u32, session: usize, source: u32) -> Option<BadPattern> {
         let (accesses, width) = (self.accesses, self.width);
-        let key = accesses.key[read as usize] as usize;
-        let writes = &self.writes[self.offsets[key] as usize..self.offsets[key + 1] as usize];
+        let writes = self.writes_by_key.row(accesses.key[read as usize]);
         let mut index = 0;
         while index < writes.len() {
             let writer_session = accesses.session[writes[index] as usize];

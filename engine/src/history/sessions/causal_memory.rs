@@ -70,11 +70,18 @@ struct SessionView<'a> {
     reads: Vec<u32>,
     /// Per key: (read index, source), ascending.
     by_key: FastMap<u32, Vec<(u32, u32)>>,
-    /// Derived edges as (write, later write, read that implies the edge).
-    derived: Vec<(u32, u32, u32)>,
+    derived: Vec<DerivedEdge>,
     /// Per later write: its indices in `derived`.
     derived_by_target: FastMap<u32, Vec<u32>>,
     worklist: Vec<u32>,
+}
+
+/// States that `write` precedes the write `later`, as implied by `read`.
+#[derive(Clone, Copy)]
+struct DerivedEdge {
+    write: u32,
+    later: u32,
+    read: u32,
 }
 
 /// The direct predecessors of each access, other than by session order and `Accesses::source`.
@@ -221,7 +228,7 @@ impl<'a> SessionView<'a> {
         if let Some(edge_indices) = self.derived_by_target.remove(&node) {
             edge_indices
                 .iter()
-                .for_each(|&index| self.lower_first_read(self.derived[index as usize].0, first_read));
+                .for_each(|&index| self.lower_first_read(self.derived[index as usize].write, first_read));
             self.derived_by_target.insert(node, edge_indices);
         }
     }
@@ -238,7 +245,7 @@ impl<'a> SessionView<'a> {
             return Some(self.explain("WriteHBInitRead", path));
         }
         let index = self.derived.len() as u32;
-        self.derived.push((write, later, read));
+        self.derived.push(DerivedEdge { write, later, read });
         self.derived_by_target.entry(later).or_default().push(index);
         self.lower_first_read(write, self.first_read[later as usize]);
         None
@@ -251,7 +258,7 @@ impl<'a> SessionView<'a> {
             (self.accesses, |a: u32, b: u32| positions[a as usize] < positions[b as usize]);
         let reads_from = self.reads.iter().map(|&read| (accesses.source[read as usize], read));
         let mut sources = reads_from.filter(|&(source, _)| source < INITIAL);
-        if self.derived.iter().all(|&(a, b, _)| agrees(a, b))
+        if self.derived.iter().all(|edge| agrees(edge.write, edge.later))
             && sources.all(|(source, read)| agrees(source, read))
         {
             return None;
@@ -263,7 +270,7 @@ impl<'a> SessionView<'a> {
     /// Returns the base edges plus the first `derived_count` derived edges.
     fn build_graph(&self, derived_count: usize) -> Digraph {
         let mut edges = base_edges(self.accesses, self.is_causal, self.owner);
-        edges.extend(self.derived[..derived_count].iter().map(|&(a, b, _)| (a, b)));
+        edges.extend(self.derived[..derived_count].iter().map(|edge| (edge.write, edge.later)));
         Digraph::new(self.accesses.len(), &edges)
     }
 
@@ -277,8 +284,8 @@ impl<'a> SessionView<'a> {
     /// Builds the pattern, with the paths that justify its derived edges.
     fn explain(&self, name: &'static str, accesses: Vec<u32>) -> ViewViolation {
         let mut first_indices: FastMap<(u32, u32), usize> = FastMap::default();
-        for (index, &(a, b, _)) in self.derived.iter().enumerate() {
-            first_indices.entry((a, b)).or_insert(index);
+        for (index, edge) in self.derived.iter().enumerate() {
+            first_indices.entry((edge.write, edge.later)).or_insert(index);
         }
         let derived_index = |a: u32, b: u32| {
             let is_session_edge = self.accesses.predecessor[b as usize] == a;
@@ -288,7 +295,7 @@ impl<'a> SessionView<'a> {
         let step = |index: usize| derived_index(accesses[index], accesses[(index + 1) % accesses.len()]);
         let used: Vec<Option<usize>> = (0..accesses.len()).map(step).collect();
         let conflict_reads =
-            used.iter().map(|index| index.map_or(NONE, |index| self.derived[index].2)).collect();
+            used.iter().map(|index| index.map_or(NONE, |index| self.derived[index].read)).collect();
         let mut worklist: Vec<usize> = used.into_iter().flatten().collect();
         let mut explained = BTreeSet::new();
         let mut supporting = BTreeSet::new();
@@ -296,7 +303,7 @@ impl<'a> SessionView<'a> {
             if explained.len() >= MAX_EXPLAINED_EDGES || !explained.insert(index) {
                 continue;
             }
-            let (write, _, read) = self.derived[index];
+            let DerivedEdge { write, read, .. } = self.derived[index];
             let path = self.find_path(index, write, read);
             let is_session_step = |a: u32, b: u32| self.accesses.predecessor[b as usize] == a;
             for (position, &node) in path.iter().enumerate() {

@@ -9,12 +9,12 @@
 //! the problem is NP-complete (Biswas and Enea 2019).
 
 use super::accesses::{Accesses, INITIAL, NONE};
+use super::exhaustive;
+use super::units::{Units, commit_node, group_into_units, guarantee_edges, snapshot_node};
 use super::validation::{Requirements, VersionOrders, is_valid_order};
 use super::version_orders::{KnownOrders, OrderKind};
-use super::{combined_guarantees, exhaustive};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
-use crate::util::hashing::FastMap;
 
 pub enum PrefixVerdict {
     Holds,
@@ -23,35 +23,6 @@ pub enum PrefixVerdict {
     /// The exhaustive search found no valid order.
     NoValidOrder,
     Undecided,
-}
-
-/// The accesses grouped into units (operations or transactions).
-pub struct Units {
-    /// The unit of each access.
-    pub by_access: Vec<u32>,
-    pub count: usize,
-    /// Per unit: the (key, source) of its external reads.
-    pub reads: Vec<Vec<(u32, u32)>>,
-    /// Per unit: one of its writes and one of its reads, to represent it in a witness.
-    writer: Vec<u32>,
-    reader: Vec<u32>,
-}
-
-impl Units {
-    /// Returns the node that precedes all writes to a key.
-    pub fn initial_node(&self, key: u32) -> u32 {
-        3 * self.count as u32 + key
-    }
-
-    /// Returns the node that follows everything the unit's session had seen up to that unit.
-    pub fn session_node(&self, unit: u32) -> u32 {
-        2 * self.count as u32 + unit
-    }
-
-    /// Returns the total number of commit, snapshot, session and initial nodes.
-    fn node_count(&self, accesses: &Accesses) -> usize {
-        3 * self.count + accesses.key_count
-    }
 }
 
 const MAX_SATURATION_STEPS: u64 = 60_000_000;
@@ -66,9 +37,9 @@ pub fn check_consistent_prefix(
     let units = group_into_units(accesses);
     let mut edges = forced_edges(accesses, orders, &units);
     if requirements.session_guarantees {
-        edges.extend(combined_guarantees::guarantee_edges(accesses, &units));
+        edges.extend(guarantee_edges(accesses, &units));
     }
-    let verdict = check_by_saturation(accesses, orders, &units, (&mut edges, requirements), budget)?;
+    let verdict = check_by_saturation(accesses, orders, &units, &mut edges, requirements, budget)?;
     if !matches!(verdict, PrefixVerdict::Undecided) {
         return Ok(verdict);
     }
@@ -76,7 +47,8 @@ pub fn check_consistent_prefix(
         match exhaustive::has_valid_order(
             accesses,
             &units,
-            (units.node_count(accesses), &edges),
+            units.node_count(accesses),
+            &edges,
             requirements,
             budget,
         )? {
@@ -92,7 +64,8 @@ fn check_by_saturation(
     accesses: &Accesses,
     orders: &KnownOrders,
     units: &Units,
-    (edges, requirements): (&mut Vec<(u32, u32)>, &Requirements),
+    edges: &mut Vec<(u32, u32)>,
+    requirements: &Requirements,
     budget: &Budget,
 ) -> Result<PrefixVerdict, StopReason> {
     let to_violation = |cycle: Vec<u32>| {
@@ -119,7 +92,8 @@ fn check_by_saturation(
         is_valid_order(
             accesses,
             units,
-            (node_count, edges),
+            node_count,
+            edges,
             &version_orders_of(accesses, orders, units, order),
             requirements,
         )
@@ -147,7 +121,7 @@ fn check_by_saturation(
         }
         budget.poll()?;
         let derived =
-            derive_edges(orders, units, &undecided_units, (node_count, &*edges), &mut steps_left, budget)?;
+            derive_edges(orders, units, &undecided_units, node_count, &*edges, &mut steps_left, budget)?;
         if derived.is_empty() {
             return Ok(PrefixVerdict::Undecided);
         }
@@ -155,39 +129,12 @@ fn check_by_saturation(
     }
 }
 
-fn group_into_units(accesses: &Accesses) -> Units {
-    let mut unit_ids: FastMap<u32, u32> = FastMap::default();
-    let mut units = Units { by_access: Vec::new(), count: 0, reads: vec![], writer: vec![], reader: vec![] };
-    for access in 0..accesses.len() {
-        let next = unit_ids.len() as u32;
-        let unit = *unit_ids.entry(accesses.row[access]).or_insert(next);
-        if unit == next {
-            units.reads.push(Vec::new());
-            units.writer.push(NONE);
-            units.reader.push(NONE);
-        }
-        units.by_access.push(unit);
-        let source = accesses.source[access];
-        if accesses.is_write[access] {
-            units.writer[unit as usize] = access as u32;
-        } else if source == INITIAL || accesses.row[source as usize] != accesses.row[access] {
-            units.reader[unit as usize] = access as u32;
-            let read = (accesses.key[access], source);
-            if !units.reads[unit as usize].contains(&read) {
-                units.reads[unit as usize].push(read);
-            }
-        }
-    }
-    units.count = unit_ids.len();
-    units
-}
-
 /// Returns the time of each commit and snapshot node; `i64::MIN` for the other nodes.
 fn node_times(accesses: &Accesses, units: &Units, access_times: &[i64]) -> Vec<i64> {
     let mut times = vec![i64::MIN; units.node_count(accesses)];
     for (&unit, &time) in units.by_access.iter().zip(access_times) {
-        let unit = 2 * unit as usize;
-        (times[unit], times[unit + 1]) = (time, time);
+        times[commit_node(unit) as usize] = time;
+        times[snapshot_node(unit) as usize] = time;
     }
     times
 }
@@ -206,34 +153,34 @@ fn forced_edges(accesses: &Accesses, orders: &KnownOrders, units: &Units) -> Vec
             };
         }
         if accesses.is_write[access] && last_writes[access] != NONE {
-            edges.push((2 * units.by_access[last_writes[access] as usize], 2 * units.by_access[access]));
+            edges.push((units.commit_node_of(last_writes[access]), units.commit_node_of(access as u32)));
         }
     }
-    let pair = |&(a, b): &(u32, u32)| (2 * units.by_access[a as usize], 2 * units.by_access[b as usize]);
+    let pair = |&(a, b): &(u32, u32)| (units.commit_node_of(a), units.commit_node_of(b));
     edges.extend(accesses.write_order.iter().map(pair));
     edges.retain(|(a, b)| a != b);
     for key in 0..accesses.key_count as u32 {
         let writes = orders.key_writes(key as usize).iter();
-        edges.extend(writes.map(|&write| (units.initial_node(key), 2 * units.by_access[write as usize])));
+        edges.extend(writes.map(|&write| (units.initial_node(key), units.commit_node_of(write))));
     }
     let ranked = sort_versions(accesses, orders);
     for (unit, reads) in (0..).zip(&units.reads) {
         if !reads.is_empty() && units.writer[unit as usize] != NONE {
-            edges.push((2 * unit + 1, 2 * unit));
+            edges.push((snapshot_node(unit), commit_node(unit)));
         }
         for &(key, source) in reads {
             if source != INITIAL {
-                edges.push((2 * units.by_access[source as usize], 2 * unit + 1));
+                edges.push((units.commit_node_of(source), snapshot_node(unit)));
             }
             if source == INITIAL {
-                edges.push((2 * unit + 1, units.initial_node(key)));
+                edges.push((snapshot_node(unit), units.initial_node(key)));
             } else if orders.kinds[key as usize] == OrderKind::Total {
                 let newer = ranked[key as usize][orders.rank[source as usize] as usize + 1..].iter();
                 let writer = units.by_access[source as usize];
                 if let Some(next) =
                     newer.map(|&write| units.by_access[write as usize]).find(|&other| other != writer)
                 {
-                    edges.push((2 * unit + 1, 2 * next));
+                    edges.push((snapshot_node(unit), commit_node(next)));
                 }
             }
         }
@@ -264,7 +211,7 @@ fn version_orders_of(
     let key_writers = |key| {
         let mut writers: Vec<u32> =
             orders.key_writes(key).iter().map(|&index| units.by_access[index as usize]).collect();
-        writers.sort_unstable_by_key(|&unit| position[2 * unit as usize]);
+        writers.sort_unstable_by_key(|&unit| position[commit_node(unit) as usize]);
         writers.dedup();
         writers
     };
@@ -277,7 +224,8 @@ fn derive_edges(
     orders: &KnownOrders,
     units: &Units,
     undecided_units: &[usize],
-    (node_count, edges): (usize, &[(u32, u32)]),
+    node_count: usize,
+    edges: &[(u32, u32)],
     steps_left: &mut u64,
     budget: &Budget,
 ) -> Result<Vec<(u32, u32)>, StopReason> {
@@ -288,9 +236,9 @@ fn derive_edges(
     let mut visit_epochs = vec![u32::MAX; node_count];
     let mut epoch = 0;
     for &unit in undecided_units {
-        let snapshot = 2 * unit as u32 + 1;
+        let snapshot = snapshot_node(unit as u32);
         for (graph, start, key, source) in units.reads[unit].iter().flat_map(|&(key, source)| {
-            let source_node = if source == INITIAL { snapshot } else { 2 * units.by_access[source as usize] };
+            let source_node = if source == INITIAL { snapshot } else { units.commit_node_of(source) };
             [(&backward, snapshot, key, source), (&forward, source_node, key, source)]
         }) {
             epoch += 1;
@@ -308,24 +256,22 @@ fn derive_edges(
                 return Ok(derived);
             }
             for &write in orders.key_writes(key as usize) {
-                let commit = 2 * units.by_access[write as usize];
+                let commit = units.commit_node_of(write);
                 let is_same_unit =
                     source != INITIAL && units.by_access[source as usize] == units.by_access[write as usize];
                 if is_same_unit || source == INITIAL || visit_epochs[commit as usize] != epoch {
                     continue;
                 }
                 let is_backward = start == snapshot;
-                let edge = if is_backward {
-                    (commit, 2 * units.by_access[source as usize])
-                } else {
-                    (snapshot, commit)
-                };
-                let successors = if edge.0 == snapshot {
+                let edge =
+                    if is_backward { (commit, units.commit_node_of(source)) } else { (snapshot, commit) };
+                let (source, target) = edge;
+                let successors = if source == snapshot {
                     forward.successors(snapshot)
                 } else {
                     forward.successors(commit)
                 };
-                if !successors.contains(&edge.1) {
+                if !successors.contains(&target) {
                     derived.push(edge);
                 }
             }

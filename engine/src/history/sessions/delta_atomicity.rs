@@ -7,7 +7,7 @@
 //! their maximum.
 
 use super::version_orders::OrderKind;
-use super::versions::{KeyHistory, Version};
+use super::versions::{KeyHistory, LatestTwo, Version};
 
 /// Bounds on the least delta or k of one key, equal if it is exact. `i64::MAX` means that no value suffices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -110,12 +110,11 @@ fn delta_over_all_orders(history: &KeyHistory) -> StalenessBounds {
         let count =
             finishes.partition_point(|&finish| finish < last_invocation(history, version, worst.lower));
         let Some(&top) = count.checked_sub(1).and_then(|last| latest.get(last)) else { continue };
-        let other = if top[0].1 == id { top[1] } else { top[0] };
-        if other.0 <= version.finish {
+        if top.latest_except(id) <= version.finish {
             continue;
         }
         for (index, other) in versions.iter().enumerate().filter(|&(index, _)| index != id as usize) {
-            let (delta, witness) = delta_for_pair(history, (version, id), (other, index as u32));
+            let (delta, witness) = delta_for_pair(history, version, id, other, index as u32);
             if delta > worst.lower {
                 worst = StalenessBounds { lower: delta, upper: delta, witness };
             }
@@ -130,17 +129,12 @@ fn last_invocation(history: &KeyHistory, version: &Version, delta: i64) -> i64 {
     version.start.max(history.move_earlier(version.last_read, delta))
 }
 
-/// Returns, for each prefix of `by_finish`, the two latest `last_invocation`s with their version ids.
-fn latest_invocations(history: &KeyHistory, by_finish: &[u32], delta: i64) -> Vec<[(i64, u32); 2]> {
-    let mut top = [(i64::MIN, u32::MAX); 2];
+/// Returns, for each prefix of `by_finish`, the two latest `last_invocation`s.
+fn latest_invocations(history: &KeyHistory, by_finish: &[u32], delta: i64) -> Vec<LatestTwo> {
+    let mut top = LatestTwo::EMPTY;
     let mut prefixes = Vec::with_capacity(by_finish.len());
     for &id in by_finish {
-        let entry = (last_invocation(history, &history.versions[id as usize], delta), id);
-        if entry.0 > top[0].0 {
-            top = [entry, top[0]];
-        } else if entry.0 > top[1].0 {
-            top[1] = entry;
-        }
+        top.add(last_invocation(history, &history.versions[id as usize], delta), id);
         prefixes.push(top);
     }
     prefixes
@@ -149,8 +143,10 @@ fn latest_invocations(history: &KeyHistory, by_finish: &[u32], delta: i64) -> Ve
 /// Returns the least delta at which two versions do not conflict, with its witness.
 fn delta_for_pair(
     history: &KeyHistory,
-    (a, a_id): (&Version, u32),
-    (b, b_id): (&Version, u32),
+    a: &Version,
+    a_id: u32,
+    b: &Version,
+    b_id: u32,
 ) -> (i64, StalenessWitness) {
     if a.finish >= last_invocation(history, b, 0) || b.finish >= last_invocation(history, a, 0) {
         return (0, StalenessWitness::None);

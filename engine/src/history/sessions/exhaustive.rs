@@ -1,7 +1,7 @@
 //! Decides consistent prefix for small histories by searching all orders of their writes.
 //!
-//! A *unit* is an operation or transaction; unit u has a commit node 2u and a snapshot node 2u + 1. The search
-//! builds a topological order of the nodes, and *places* a node by appending it to that order.
+//! A *unit* is an operation or transaction; unit u has a commit node 2u and a snapshot node 2u + 1. The
+//! search builds a topological order of the nodes, and *places* a node by appending it to that order.
 //!
 //! A snapshot is placed as soon as the versions it read are current, which never rules out an order. So the
 //! search branches only on the next commit, which must not overwrite a version that has unplaced readers.
@@ -9,7 +9,7 @@
 use std::collections::HashSet;
 
 use super::accesses::{Accesses, INITIAL, NONE};
-use super::consistent_prefix::Units;
+use super::units::Units;
 use super::validation::{Requirements, VersionOrders, is_valid_order};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
@@ -47,7 +47,8 @@ impl PartialSchedule {
 pub fn has_valid_order(
     accesses: &Accesses,
     units: &Units,
-    (node_count, edges): (usize, &[(u32, u32)]),
+    node_count: usize,
+    edges: &[(u32, u32)],
     requirements: &Requirements,
     budget: &Budget,
 ) -> Result<Option<bool>, StopReason> {
@@ -74,7 +75,7 @@ pub fn has_valid_order(
         budget.poll()?;
         search.place_non_commits(&mut state);
         if state.in_degrees.iter().all(|&degree| degree == NONE)
-            && is_valid_order(accesses, units, (node_count, edges), &state.version_orders, requirements)
+            && is_valid_order(accesses, units, node_count, edges, &state.version_orders, requirements)
         {
             return Ok(Some(true));
         }
@@ -135,19 +136,18 @@ impl OrderSearch<'_> {
         !is_snapshot
             || self.units.reads[node / 2]
                 .iter()
-                .all(|&read| state.last_writer(read.0) == self.writer_of(read))
+                .all(|&(key, source)| state.last_writer(key) == self.writer_of(source))
     }
 
     /// Returns the unit that wrote the version read, or `NONE` for the initial version.
-    fn writer_of(&self, (_, source): (u32, u32)) -> u32 {
+    fn writer_of(&self, source: u32) -> u32 {
         if source == INITIAL { NONE } else { self.units.by_access[source as usize] }
     }
 
     fn can_commit(&self, state: &PartialSchedule, unit: u32) -> bool {
         let is_blocking_reader = |(other, reads): (usize, &Vec<(u32, u32)>)| {
-            let is_overwritten = |&read: &(u32, u32)| {
-                self.writes[unit as usize].contains(&read.0)
-                    && state.last_writer(read.0) == self.writer_of(read)
+            let is_overwritten = |&(key, source): &(u32, u32)| {
+                self.writes[unit as usize].contains(&key) && state.last_writer(key) == self.writer_of(source)
             };
             state.in_degrees[2 * other + 1] != NONE && reads.iter().any(is_overwritten)
         };

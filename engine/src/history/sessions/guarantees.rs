@@ -170,7 +170,8 @@ impl SessionScan<'_> {
         } else {
             let writer_session = accesses.session[version as usize];
             let last = state.last_reads.entry((key, writer_session)).or_insert((version, access));
-            if last.0 < version {
+            let (last_version, _) = *last;
+            if last_version < version {
                 *last = (version, access);
             }
         }

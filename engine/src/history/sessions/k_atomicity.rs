@@ -169,7 +169,7 @@ fn count_forced_overwrites(versions: &[Version]) -> (i64, Option<u32>) {
     }
     let queries: Vec<(i64, i64)> = candidates.iter().map(|&(finish, read, _)| (finish, read)).collect();
     let counts = version_index.count_between(&queries).into_iter().zip(&candidates);
-    counts.map(|(count, &(_, _, id))| (count, Some(id))).max_by_key(|entry| entry.0).unwrap_or((0, None))
+    counts.map(|(count, &(_, _, id))| (count, Some(id))).max_by_key(|&(count, _)| count).unwrap_or((0, None))
 }
 
 /// The maximum number of overlapping versions that the search can track.

@@ -6,19 +6,19 @@
 //! * `causal_consistency`: causal consistency and causal convergence;
 //! * `causal_memory`: PRAM and causal memory;
 //! * `versions`, `delta_atomicity`, `k_atomicity`, `staleness`: staleness in time and in versions;
-//! * `consistent_prefix`, `combined_guarantees`, `validation`, `exhaustive`: consistent prefix, alone or
+//! * `consistent_prefix`, `units`, `validation`, `exhaustive`: consistent prefix, alone or
 //!   combined with other guarantees.
 
 mod accesses;
 mod causal_consistency;
 mod causal_memory;
-mod combined_guarantees;
 mod consistent_prefix;
 mod delta_atomicity;
 mod exhaustive;
 mod guarantees;
 mod k_atomicity;
 mod staleness;
+mod units;
 mod validation;
 mod version_orders;
 mod versions;

@@ -6,7 +6,7 @@
 //! before the read's invocation, and possibly available if its write is invoked before the read completes.
 
 use super::version_orders::OrderKind;
-use super::versions::{KeyHistory, Version};
+use super::versions::{KeyHistory, LatestTwo, Version};
 
 /// Bounds on the staleness of one read, in versions or in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub struct VersionIndex<'a> {
     /// Per index in `starts`: the earliest (finish, id) from that index on.
     suffix_min_finishes: Vec<(i64, u32)>,
     /// Per index in `starts`: the two latest (finish, id) up to that index.
-    prefix_max_finishes: Vec<[(i64, u32); 2]>,
+    prefix_max_finishes: Vec<LatestTwo>,
 }
 
 impl<'a> VersionIndex<'a> {
@@ -41,15 +41,10 @@ impl<'a> VersionIndex<'a> {
         for index in (1..suffix_min_finishes.len()).rev() {
             suffix_min_finishes[index - 1] = suffix_min_finishes[index - 1].min(suffix_min_finishes[index]);
         }
-        let mut top = [(i64::MIN, u32::MAX); 2];
+        let mut top = LatestTwo::EMPTY;
         let mut prefix_max_finishes = Vec::with_capacity(starts.len());
         for &(_, version_id) in &starts {
-            let entry = finish(version_id);
-            if entry > top[0] {
-                top = [entry, top[0]];
-            } else if entry > top[1] {
-                top[1] = entry;
-            }
+            top.add(versions[version_id as usize].finish, version_id);
             prefix_max_finishes.push(top);
         }
         VersionIndex { versions, starts, finishes, suffix_min_finishes, prefix_max_finishes }
@@ -72,7 +67,8 @@ impl<'a> VersionIndex<'a> {
             let (after, before) = queries[query as usize];
             while remaining > 0 && self.starts[remaining - 1].0 > after {
                 remaining -= 1;
-                let finish = self.versions[self.starts[remaining].1 as usize].finish;
+                let (_, id) = self.starts[remaining];
+                let finish = self.versions[id as usize].finish;
                 let mut index = self.finishes.partition_point(|&other| other < finish) + 1;
                 while index < tree.len() {
                     tree[index] += 1;
@@ -93,10 +89,8 @@ impl<'a> VersionIndex<'a> {
         let version = &self.versions[id as usize];
         let started_count = self.starts.partition_point(|&(start, _)| start <= version.start);
         let top = started_count.checked_sub(1).map(|last| self.prefix_max_finishes[last]);
-        let has_concurrent_write = top.is_some_and(|top| {
-            let other = if top[0].1 == id { top[1] } else { top[0] };
-            other.1 != u32::MAX && other.0 >= version.start && version.start > i64::MIN
-        });
+        let has_concurrent_write =
+            top.is_some_and(|top| top.latest_except(id) >= version.start && version.start > i64::MIN);
         if has_concurrent_write {
             version.start
         } else {

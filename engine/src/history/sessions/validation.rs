@@ -4,7 +4,7 @@
 //! takes effect. One topological pass that schedules each write as early as possible decides them.
 
 use super::accesses::{Accesses, INITIAL};
-use super::consistent_prefix::Units;
+use super::units::{Units, commit_node, snapshot_node};
 use super::versions::move_earlier;
 use crate::util::digraph::Digraph;
 use crate::util::hashing::FastMap;
@@ -33,14 +33,15 @@ pub type VersionOrders = Vec<Vec<u32>>;
 pub fn is_valid_order(
     accesses: &Accesses,
     units: &Units,
-    (node_count, edges): (usize, &[(u32, u32)]),
+    node_count: usize,
+    edges: &[(u32, u32)],
     version_orders: &[Vec<u32>],
     requirements: &Requirements,
 ) -> bool {
     let mut all_edges = edges.to_vec();
     let mut ranks: FastMap<(u32, u32), usize> = FastMap::default();
     for (key, writers) in (0..).zip(version_orders) {
-        all_edges.extend(writers.windows(2).map(|pair| (2 * pair[0], 2 * pair[1])));
+        all_edges.extend(writers.windows(2).map(|pair| (commit_node(pair[0]), commit_node(pair[1]))));
         ranks.extend(writers.iter().zip(1..).map(|(&unit, rank)| ((key, unit), rank)));
     }
     let mut windows =
@@ -49,7 +50,7 @@ pub fn is_valid_order(
         for &(key, source) in reads {
             let writer = if source == INITIAL { None } else { Some(units.by_access[source as usize]) };
             let newer = &version_orders[key as usize][writer.map_or(0, |writer| ranks[&(key, writer)])..];
-            all_edges.extend(newer.first().map(|&next| (2 * unit + 1, 2 * next)));
+            all_edges.extend(newer.first().map(|&next| (snapshot_node(unit), commit_node(next))));
             if let Some(windows) = &mut windows {
                 windows.constrain_by_read(unit as usize, writer, newer, requirements);
             }

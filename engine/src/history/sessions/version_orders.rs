@@ -1,6 +1,7 @@
 //! Infers each key's version order from the known write order and, where consistent with it, session order.
 
 use super::accesses::{Accesses, NONE};
+use crate::util::csr::Csr;
 use crate::util::digraph::Digraph;
 use crate::util::hashing::FastMap;
 
@@ -26,8 +27,7 @@ pub struct KnownOrders {
     /// Per key: whether the known write order contradicts session order, which is then ignored.
     pub contradicts_sessions: Vec<bool>,
     /// The writes grouped by key; see `key_writes`.
-    pub offsets: Vec<u32>,
-    pub writes: Vec<u32>,
+    pub writes: Csr<u32>,
 }
 
 impl KnownOrders {
@@ -37,18 +37,16 @@ impl KnownOrders {
         for &(earlier, later) in &accesses.write_order {
             write_order[accesses.key[earlier as usize] as usize].push((earlier, later));
         }
-        let (offsets, writes) = accesses.writes_by_key();
         let mut orders = KnownOrders {
             kinds: vec![OrderKind::SessionsOnly; key_count],
             rank: if accesses.write_order.is_empty() { vec![] } else { vec![0; accesses.len()] },
             partial_edges: vec![Vec::new(); key_count],
             contradicts_sessions: vec![false; key_count],
-            offsets,
-            writes,
+            writes: accesses.writes_by_key(),
         };
         let mut branch_edges: FastMap<usize, Vec<(u32, u32)>> = FastMap::default();
-        for edge in find_branch_edges(accesses) {
-            branch_edges.entry(accesses.key[edge.1 as usize] as usize).or_default().push(edge);
+        for (earlier, later) in find_branch_edges(accesses) {
+            branch_edges.entry(accesses.key[later as usize] as usize).or_default().push((earlier, later));
         }
         for (key, key_order) in write_order.into_iter().enumerate() {
             let branches = branch_edges.remove(&key).unwrap_or_default();
@@ -66,7 +64,7 @@ impl KnownOrders {
         let keys: Vec<usize> = (0..accesses.key_count).filter(is_contradictory).collect();
         let cycle = |&key: &usize| {
             let writes = self.key_writes(key);
-            let has_key = |edge: &&(u32, u32)| accesses.key[edge.0 as usize] as usize == key;
+            let has_key = |&&(earlier, _): &&(u32, u32)| accesses.key[earlier as usize] as usize == key;
             let local_index = |write: u32| writes.binary_search(&write).unwrap_or(0) as u32;
             let key_edges =
                 accesses.write_order.iter().filter(has_key).map(|&(a, b)| (local_index(a), local_index(b)));
@@ -78,7 +76,7 @@ impl KnownOrders {
     }
 
     pub fn key_writes(&self, key: usize) -> &[u32] {
-        &self.writes[self.offsets[key] as usize..self.offsets[key + 1] as usize]
+        self.writes.row(key as u32)
     }
 
     /// Returns a write to the same key that is known to be later, if there is one.
@@ -92,9 +90,10 @@ impl KnownOrders {
                 let last = writes.iter().copied().max_by_key(|&access| self.rank[access as usize]);
                 last.filter(|&last| last != write)
             }
-            OrderKind::Partial => {
-                self.partial_edges[key].iter().find(|&&(earlier, _)| earlier == write).map(|edge| edge.1)
-            }
+            OrderKind::Partial => self.partial_edges[key]
+                .iter()
+                .find(|&&(earlier, _)| earlier == write)
+                .map(|&(_, later)| later),
             OrderKind::SessionsOnly => {
                 let next = writes.get(writes.binary_search(&write).ok()? + 1).copied();
                 next.filter(|&next| accesses.session[next as usize] == session)

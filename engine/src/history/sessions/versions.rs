@@ -20,6 +20,31 @@ pub struct Version {
     pub reader: u32,
 }
 
+/// The two latest of some (time, version id) pairs: enough to find the latest time of all versions but one.
+#[derive(Clone, Copy)]
+pub struct LatestTwo {
+    latest_id: u32,
+    latest: i64,
+    second: i64,
+}
+
+impl LatestTwo {
+    pub const EMPTY: LatestTwo = LatestTwo { latest_id: NONE, latest: i64::MIN, second: i64::MIN };
+
+    pub fn add(&mut self, time: i64, id: u32) {
+        if time > self.latest {
+            *self = LatestTwo { latest_id: id, latest: time, second: self.latest };
+        } else {
+            self.second = self.second.max(time);
+        }
+    }
+
+    /// Returns the latest time of the versions other than `id`, or `i64::MIN` if there are none.
+    pub fn latest_except(&self, id: u32) -> i64 {
+        if id == self.latest_id { self.second } else { self.latest }
+    }
+}
+
 impl Version {
     fn unread(write: u32, start: i64, finish: i64) -> Version {
         Version { write, start, finish, finisher: write, last_read: i64::MIN, reader: NONE }
@@ -135,8 +160,8 @@ pub fn build_key_histories(accesses: &Accesses, orders: &KnownOrders, clock: Clo
                 versions.push(Version::unread(write, begin[write as usize], end[write as usize]));
             }
             let map_pair = |&(a, b): &(u32, u32)| {
-                let pair = (version_ids[a as usize], version_ids[b as usize]);
-                (pair.0 != NONE && pair.1 != NONE).then_some(pair)
+                let (a, b) = (version_ids[a as usize], version_ids[b as usize]);
+                (a != NONE && b != NONE).then_some((a, b))
             };
             let edges = if order_kind == OrderKind::Partial { &orders.partial_edges[key][..] } else { &[] };
             let edges = edges.iter().filter_map(map_pair).collect();
@@ -154,7 +179,7 @@ pub fn build_key_histories(accesses: &Accesses, orders: &KnownOrders, clock: Clo
             }
         })
         .collect();
-    add_reads(&mut histories, accesses, &version_ids, (begin, end));
+    add_reads(&mut histories, accesses, &version_ids, begin, end);
     for unobserved in &accesses.unobserved_writes {
         let start = if clock == Clock::Time { unobserved.start_time } else { unobserved.begin };
         histories[unobserved.key as usize].unobserved_starts.push(start);
@@ -168,7 +193,8 @@ fn add_reads(
     histories: &mut [KeyHistory],
     accesses: &Accesses,
     version_ids: &[u32],
-    (begin, end): (&[i64], &[i64]),
+    begin: &[i64],
+    end: &[i64],
 ) {
     for access in (0..accesses.len()).filter(|&access| is_external_read(accesses, access)) {
         let history = &mut histories[accesses.key[access] as usize];

@@ -52,8 +52,9 @@ impl Expander {
         true
     }
 
-    /// Handles a gap in `tree` by its direct result, or else by a request for one if the tree is direct. Either
-    /// replaces the tree's `misses`, which start at position `first`. Returns false if neither applies.
+    /// Handles a gap in `tree` by its direct result, or else by a request for one if the tree is direct.
+    /// Either replaces the tree's `misses`, which start at position `first`. Returns false if neither
+    /// applies.
     #[cold]
     pub(super) fn fill_gap_directly(
         &mut self,
@@ -84,7 +85,8 @@ impl Expander {
     pub fn resolve_step_property(
         &self,
         snapshot: &Snapshot,
-        (property, outcome): (u32, u32),
+        property: u32,
+        outcome: u32,
         tracked: impl FnOnce() -> Miss,
     ) -> Result<Leaf, Miss> {
         if !snapshot.rules.direct.is_used() {

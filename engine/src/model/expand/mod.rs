@@ -23,7 +23,7 @@ use std::cell::OnceCell;
 
 use properties::PropertyCache;
 use step_cache::StepCache;
-use tree_set::{ReadSets, SparseSet, TreeBits};
+use tree_set::{ReadSets, SparseSet};
 
 use crate::model::layout::{Layout, NO_SLOT};
 use crate::model::patches::{AffectedTrees, Patches};
@@ -32,6 +32,7 @@ use crate::model::rules::{
 };
 use crate::model::store::{MergedStates, Store};
 use crate::model::symmetry::SymmetryScratch;
+use crate::util::bit_set::BitSet;
 
 /// States are mostly visited in order, so one that is this far ahead is prefetched.
 const PREFETCH_STATES: u32 = 4;
@@ -116,11 +117,11 @@ pub struct Expander {
     read_sets: ReadSets,
     branches: Vec<Vec<Branch>>,
     /// The trees whose result may have changed.
-    stale: TreeBits,
+    stale: BitSet,
     /// The trees of each `Phase`.
     phases: [SparseSet; 3],
     property_cache: PropertyCache,
-    pub enabled: TreeBits,
+    pub enabled: BitSet,
     /// Violated properties, and methods that raised.
     pub violated: TreeSet,
     pub goals: TreeSet,
@@ -239,7 +240,7 @@ impl Expander {
 
     #[inline]
     fn has_stale(&self, phase: Phase) -> bool {
-        self.stale.intersects(&self.phases[phase as usize])
+        self.phases[phase as usize].intersects(&self.stale)
     }
 
     /// Re-evaluates stale properties, goals, bounds and mappings. Missing footprints are added to `misses`.
@@ -264,7 +265,8 @@ impl Expander {
         self.refresh_all(snapshot, Phase::Steps, misses);
     }
 
-    /// A tree without a footprint stays stale, also if it has a direct result: that is valid in one state only.
+    /// A direct run does not record what it read, so its result is valid in one state only. A tree without a
+    /// footprint therefore stays stale even if it has such a result.
     fn refresh_all(&mut self, snapshot: &Snapshot, phase: Phase, misses: &mut Vec<Miss>) {
         for position in 0..self.phases[phase as usize].words.len() {
             let (word, trees) = self.phases[phase as usize].words[position];

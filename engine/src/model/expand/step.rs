@@ -125,7 +125,9 @@ impl Expander {
         let mut last_branch = 0;
         self.for_each_step_of(tree, &mut |step| {
             last_branch = step.branch;
-            steps.extend((!sleep_set.contains(tree, step.id)).then_some(step));
+            if !sleep_set.contains(tree, step.id) {
+                steps.push(step);
+            }
         });
         u64::from(last_branch)
     }

@@ -2,17 +2,19 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::util::bit_set::BitSet;
 use crate::util::records::Record;
 
+/// A bit set that counts its members, so that `is_empty` takes constant time.
 #[derive(Default, Clone, Serialize, Deserialize)]
 pub struct TreeSet {
-    words: Vec<u64>,
+    bits: BitSet,
     len: usize,
 }
 
 impl TreeSet {
     pub fn resize(&mut self, trees: usize) {
-        self.words.resize(trees.div_ceil(64), 0);
+        self.bits.resize(trees);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -21,16 +23,14 @@ impl TreeSet {
 
     #[inline]
     pub fn insert(&mut self, tree: u32) {
-        let (word, bit) = (&mut self.words[tree as usize / 64], 1 << (tree % 64));
-        self.len += usize::from(*word & bit == 0);
-        *word |= bit;
+        self.len += usize::from(!self.bits.contains(tree));
+        self.bits.insert(tree);
     }
 
     #[inline]
     pub fn remove(&mut self, tree: u32) {
-        let (word, bit) = (&mut self.words[tree as usize / 64], 1 << (tree % 64));
-        self.len -= usize::from(*word & bit != 0);
-        *word &= !bit;
+        self.len -= usize::from(self.bits.contains(tree));
+        self.bits.remove(tree);
     }
 
     #[inline]
@@ -39,62 +39,18 @@ impl TreeSet {
     }
 
     pub fn contains(&self, tree: u32) -> bool {
-        self.words.get(tree as usize / 64).is_some_and(|word| word >> (tree % 64) & 1 == 1)
+        (tree as usize) < self.bits.capacity() && self.bits.contains(tree)
     }
 
     pub fn serialize(&mut self, record: &mut Record) {
-        record.serialize_numbers(&mut self.words);
+        record.serialize_numbers(&mut self.bits.words);
         record.serialize_number(&mut self.len);
     }
 
     /// Returns the first member at or after `from`.
     #[inline]
     pub fn first_from(&self, from: u32) -> Option<u32> {
-        if self.is_empty() { None } else { first_from(&self.words, from) }
-    }
-}
-
-#[inline]
-fn first_from(words: &[u64], from: u32) -> Option<u32> {
-    let mut index = from as usize / 64;
-    let mut word = words.get(index)? & (u64::MAX << (from % 64));
-    while word == 0 {
-        index += 1;
-        word = *words.get(index)?;
-    }
-    Some(index as u32 * 64 + word.trailing_zeros())
-}
-
-/// A set of trees that changes in most states. Unlike `TreeSet`, it does not count its members.
-#[derive(Default)]
-pub struct TreeBits {
-    pub words: Vec<u64>,
-}
-
-impl TreeBits {
-    pub fn resize(&mut self, trees: usize) {
-        self.words.resize(trees.div_ceil(64), 0);
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.words.iter().all(|&word| word == 0)
-    }
-
-    #[inline]
-    pub fn set_member(&mut self, tree: u32, is_member: bool) {
-        let word = &mut self.words[tree as usize / 64];
-        *word = *word & !(1 << (tree % 64)) | u64::from(is_member) << (tree % 64);
-    }
-
-    /// Returns the first member at or after `from`.
-    #[inline]
-    pub fn first_from(&self, from: u32) -> Option<u32> {
-        first_from(&self.words, from)
-    }
-
-    /// Returns whether a member of `other` is in this set.
-    pub fn intersects(&self, other: &SparseSet) -> bool {
-        other.words.iter().any(|&(word, trees)| self.words[word as usize] & trees != 0)
+        if self.is_empty() { None } else { self.bits.first_from(from) }
     }
 }
 
@@ -115,6 +71,10 @@ pub struct SparseSet {
 }
 
 impl SparseSet {
+    pub fn intersects(&self, other: &BitSet) -> bool {
+        self.words.iter().any(|&(word, trees)| other.words[word as usize] & trees != 0)
+    }
+
     /// Adds a tree. Trees must be added in ascending order.
     pub fn push(&mut self, tree: u32) {
         let bit = 1 << (tree % 64);

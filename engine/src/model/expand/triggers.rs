@@ -44,7 +44,7 @@ impl SlotTriggers {
             let is_viewed = observers.len() <= MAX_VIEWERS && observers.iter().any(starts_with_view);
             self.max_values = if is_viewed { MAX_VIEWED_VALUES } else { MAX_TABULATED_VALUES };
         }
-        // A slot with one value is not tabulated, so a single entry always stays valid for more values.
+        // A table of one entry is built without regard to the value, so it stays valid as the slot grows.
         let values = if size <= self.max_values { size } else { 1 };
         if values == self.values {
             return;

@@ -3,14 +3,13 @@
 //! * `graph`: the state graph and its labels;
 //! * `stuck`: states from which a goal is unreachable;
 //! * `pending`: the states in which a goal is required but not reached yet;
-//! * `fairness`: fair cycles among those states; `lasso`: a short counterexample;
+//! * `fairness`: fair cycles among those states, and a short counterexample;
 //! * `automaton`, `product`: any other temporal formula;
 //! * `vacuity`: whether a bounded search exercised a property.
 
 mod automaton;
 mod fairness;
 mod graph;
-mod lasso;
 #[cfg(test)]
 mod oracle_tests;
 mod pending;
@@ -20,8 +19,8 @@ mod vacuity;
 
 pub use automaton::{Alphabet, Automaton, Transition};
 pub use fairness::Fairness;
+pub use fairness::Lasso;
 pub use graph::{Labels, StateGraph};
-pub use lasso::Lasso;
 pub use pending::Formula;
 pub use product::{AcceptedRun, Factors, Product};
 pub use stuck::StuckStates;

@@ -46,7 +46,7 @@ fn generate_graph(rng: &Rng) -> RandomGraph {
         let level = order.len();
         let frontier = order[next..].to_vec();
         for from in frontier {
-            for &(_, _, to) in raw_steps.iter().filter(|step| step.0 == from) {
+            for &(_, _, to) in raw_steps.iter().filter(|&&(source, ..)| source == from) {
                 if !order.contains(&to) {
                     order.push(to);
                 }
@@ -74,7 +74,7 @@ fn generate_graph(rng: &Rng) -> RandomGraph {
 impl RandomGraph {
     fn graph(&self) -> StateGraph {
         let mut graph = StateGraph::with_capacity(self.states as usize, self.steps.len());
-        let degree = |state| self.steps.iter().filter(|step| step.0 == state).count() as u32;
+        let degree = |state| self.steps.iter().filter(|&&(source, ..)| source == state).count() as u32;
         let degrees: Vec<u32> = (0..self.states).map(degree).collect();
         let (trees, targets): (Vec<u32>, Vec<u32>) =
             self.steps.iter().map(|&(_, tree, to)| (tree, to)).unzip();
@@ -90,8 +90,8 @@ impl RandomGraph {
     fn reachable(&self, from: u32, within: u32) -> u32 {
         let mut reached = from & within;
         loop {
-            let steps = self.steps.iter().filter(|step| reached >> step.0 & 1 == 1);
-            let next = steps.fold(reached, |result, step| result | 1 << step.2) & within;
+            let steps = self.steps.iter().filter(|&&(from, ..)| reached >> from & 1 == 1);
+            let next = steps.fold(reached, |result, &(.., to)| result | 1 << to) & within;
             if next == reached {
                 return reached;
             }
@@ -106,15 +106,15 @@ impl RandomGraph {
     /// Returns whether a run that visits these states and takes these steps infinitely often is fair.
     fn is_fair(&self, states: u32, taken: &[(u32, u32, u32)]) -> bool {
         (0..TREES).all(|tree| {
-            let enabled = self
-                .states_where(|state| self.steps.iter().any(|step| (step.0, step.1) == (state, tree)))
-                & states;
+            let enabled = self.states_where(|state| {
+                self.steps.iter().any(|&(from, step_tree, _)| (from, step_tree) == (state, tree))
+            }) & states;
             let is_required = match self.fairness[tree as usize] {
                 Fairness::None => false,
                 Fairness::Weak => enabled == states,
                 Fairness::Strong => enabled != 0,
             };
-            !is_required || taken.iter().any(|step| step.1 == tree)
+            !is_required || taken.iter().any(|&(_, step_tree, _)| step_tree == tree)
         })
     }
 
@@ -140,7 +140,7 @@ impl RandomGraph {
                 .steps
                 .iter()
                 .copied()
-                .filter(|step| states >> step.0 & states >> step.2 & 1 == 1)
+                .filter(|(from, _, to)| states >> from & states >> to & 1 == 1)
                 .collect();
             let is_connected = (0..self.states)
                 .filter(|state| states >> state & 1 == 1)
@@ -165,7 +165,7 @@ impl RandomGraph {
         assert_eq!(current, start, "the cycle is closed");
         assert!(self.is_fair(states, &taken) && self.is_violated_in(property, states));
         for pair in lasso.stem.windows(2) {
-            assert!(self.steps.iter().any(|step| (step.0, step.2) == (pair[0], pair[1])));
+            assert!(self.steps.iter().any(|&(from, _, to)| (from, to) == (pair[0], pair[1])));
         }
         if property != Formula::EventuallyAlways {
             assert!(lasso.stem.iter().all(|&state| !self.has(state, GOAL)));

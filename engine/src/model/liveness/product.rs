@@ -6,9 +6,8 @@
 use std::mem::take;
 
 use super::automaton::{Alphabet, Automaton, Moves};
-use super::fairness::{Acceptance, FairCycles, Fairness, Scc};
+use super::fairness::{Acceptance, FairCycles, Fairness, Lasso, Scc};
 use super::graph::StateGraph;
-use super::lasso::Lasso;
 use super::pending::{NONE, PendingStates};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::FilteredGraph;
@@ -30,9 +29,11 @@ impl AcceptedRun {
         let is_period = |&length: &usize| cycle.chunks(length).all(|round| round == &cycle[..length]);
         let period = (1..cycle.len()).filter(|length| cycle.len() % length == 0).find(is_period);
         cycle.truncate(period.unwrap_or(cycle.len()));
+        // If the stem and the cycle end with the same step from the same state, the cycle can begin there.
         while !cycle.is_empty() && self.stem.last() == cycle.last() {
-            let source_in_stem = self.stem.len().checked_sub(2).map_or(self.start, |at| self.stem[at].1);
-            if source_in_stem != cycle[(2 * cycle.len() - 2) % cycle.len()].1 {
+            let source_in_stem = self.stem.iter().nth_back(1).map_or(self.start, |&(_, state)| state);
+            let (_, source_in_cycle) = cycle[cycle.len().saturating_sub(2)];
+            if source_in_stem != source_in_cycle {
                 break;
             }
             self.stem.pop();
@@ -41,7 +42,8 @@ impl AcceptedRun {
     }
 }
 
-/// The target of the steps that lie on no accepted cycle. Those of fair actions remain, since they are enabled.
+/// The target of the steps that lie on no accepted cycle. Fairness depends on which actions are enabled, so
+/// such steps of fair actions are redirected here instead of being dropped.
 const SINK: u32 = 0;
 
 /// Estimated memory use of a node, with that of the searches for components and cycles, and of a step.

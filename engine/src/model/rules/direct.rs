@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Leaf;
 use crate::util::hashing::{FastMap, FastSet};
-use crate::util::records::{read_varint, write_varint};
+use crate::util::varint::{read_varint, write_varint};
 
 /// A state, as varints: for each non-zero slot, its distance from the previous one and its value.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -1,12 +1,14 @@
-//! Independence of steps, for sleep sets (Godefroid, "Partial-Order Methods for the Verification of Concurrent
-//! Systems", 1996).
+//! Independence of steps, for sleep sets (Godefroid, "Partial-Order Methods for the Verification of
+//! Concurrent Systems", 1996).
 //!
-//! Let state `s` be first reached from `p` by step `b`, and let step `a` be enabled in `s`, precede `b` in tree
-//! order, and be independent of it. Then `a` was enabled in `p`, its successor there was stored before `s`, and
-//! taking `b` from it gave the state that `a` gives from `s`. So `a` is *asleep* in `s`: it is counted and
-//! checked, but its successor need not be computed. No state is lost, and none changes its number.
+//! Let state `s` be first reached from `p` by step `b`, and let step `a` be enabled in `s`, precede `b` in
+//! tree order, and be independent of it. Then `a` was enabled in `p`, its successor there was stored before
+//! `s`, and taking `b` from it gave the state that `a` gives from `s`. So `a` is *asleep* in `s`: it is
+//! counted and checked, but its successor need not be computed. No state is lost, and none changes its
+//! number.
 
 use super::forest::NodeId;
+use crate::util::bit_set::FixedBitSet;
 
 /// The number of a footprint of an enabled step.
 pub type StepId = u16;
@@ -16,15 +18,10 @@ pub const UNKNOWN_STEP: StepId = 0;
 const MASK_WORDS: usize = 4;
 
 /// A set of slots, modulo 256. Slots that share a bit only make steps seem dependent.
-#[derive(Clone, Copy, Default)]
-struct SlotMask([u64; MASK_WORDS]);
+type SlotMask = FixedBitSet<MASK_WORDS>;
 
-impl SlotMask {
-    const ALL: SlotMask = SlotMask([u64::MAX; MASK_WORDS]);
-
-    fn insert(&mut self, slot: u32) {
-        self.0[slot as usize / 64 % MASK_WORDS] |= 1 << (slot % 64);
-    }
+fn mask_bit(slot: u32) -> u32 {
+    slot % (64 * MASK_WORDS as u32)
 }
 
 #[derive(Clone, Copy, Default)]
@@ -66,8 +63,8 @@ impl Independence {
     pub fn add_step(&mut self, tree: u32, leaf: NodeId, read: &[u32], groups: &[u32], written: &[u32]) {
         let Ok(step) = StepId::try_from(self.accesses.len()) else { return };
         let mut accesses = Accesses::default();
-        read.iter().chain(written).for_each(|&slot| accesses.touched.insert(slot));
-        written.iter().for_each(|&slot| accesses.written.insert(slot));
+        read.iter().chain(written).for_each(|&slot| accesses.touched.insert(mask_bit(slot)));
+        written.iter().for_each(|&slot| accesses.written.insert(mask_bit(slot)));
         self.accesses.push(accesses);
         self.trees.push(tree);
         self.leaves.resize(self.leaves.len().max(leaf as usize + 1), UNKNOWN_STEP);
@@ -80,12 +77,12 @@ impl Independence {
 
     pub fn extend_group(&mut self, group: u32, slot: u32) {
         for &step in self.group_readers.get(group as usize).into_iter().flatten() {
-            self.accesses[usize::from(step)].touched.insert(slot);
+            self.accesses[usize::from(step)].touched.insert(mask_bit(slot));
         }
     }
 
     pub fn add_bounded_slot(&mut self, slot: u32) {
-        self.bounded.insert(slot);
+        self.bounded.insert(mask_bit(slot));
     }
 
     /// Keeps all steps awake, because the slots that a bound reads are not known.
@@ -107,7 +104,7 @@ impl Independence {
             accesses: &self.accesses,
             last_tree: self.trees[usize::from(last)],
             unreadable: written,
-            unwritable: SlotMask(std::array::from_fn(|word| touched.0[word] | self.bounded.0[word])),
+            unwritable: touched.union(&self.bounded),
         }
     }
 }
@@ -125,7 +122,9 @@ impl SleepSet<'_> {
     pub fn contains(&self, tree: u32, step: StepId) -> bool {
         let Accesses { touched, written } = &self.accesses[usize::from(step)];
         let conflicts = (0..MASK_WORDS).fold(0, |conflicts, word| {
-            conflicts | touched.0[word] & self.unreadable.0[word] | written.0[word] & self.unwritable.0[word]
+            conflicts
+                | (touched.words[word] & self.unreadable.words[word])
+                | (written.words[word] & self.unwritable.words[word])
         });
         (conflicts == 0) & (tree < self.last_tree)
     }

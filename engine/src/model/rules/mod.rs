@@ -176,7 +176,7 @@ impl RuleSet {
 
     /// Iterates over the observations on a footprint's path, with their values.
     pub fn path_observations(&self, path: &[(i64, u32)]) -> impl Iterator<Item = (Observation, u32)> {
-        path.iter().filter(|step| step.0 >= 0).map(|&(id, value)| (self.observations[id as usize], value))
+        path.iter().filter(|&&(id, _)| id >= 0).map(|&(id, value)| (self.observations[id as usize], value))
     }
 
     /// Returns the slots that the observations on a footprint's path depend on.

@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::lookups::{LookupBatch, Successors};
 use super::report::{Finding, Tally};
 use super::task::{Context, Queries, Task};
-use super::{steps, violations};
+use super::violations;
 use crate::model::expand::{Expander, Step, StepCounts};
 use crate::model::rules::{SleepSet, StepId, UNKNOWN_STEP};
+use crate::util::bit_set::FixedBitSet;
 
 /// The number of states in one task.
 pub const BLOCK_STATES: u32 = 512;
@@ -45,7 +46,7 @@ pub struct Block {
     /// The first unfinished state.
     next: u32,
     /// The later states that are finished too, as bits. See `try_expand_ahead`.
-    finished_ahead: [u64; BLOCK_STATES as usize / 64],
+    finished_ahead: FixedBitSet<{ BLOCK_STATES as usize / 64 }>,
     mode: BlockMode,
     /// Whether the range holds initial states, whose images must be initial states of the abstract model.
     is_initial: bool,
@@ -205,8 +206,8 @@ impl Block {
         self.mode == BlockMode::Inspect || self.take_steps(context, expander, batch, index)
     }
 
-    /// Expands a state although an earlier one waits for Python, if it needs no query and has nothing to report.
-    /// That saves evaluating it twice. Returns false if its queries remain to be collected.
+    /// Expands a state although an earlier one waits for Python, if it needs no query and has nothing to
+    /// report. That saves evaluating it twice. Returns false if its queries remain to be collected.
     fn try_expand_ahead(
         &mut self,
         context: &Context,
@@ -226,8 +227,9 @@ impl Block {
             return false;
         }
         let position = (index - self.range.start) as usize;
-        self.finished_ahead[position / 64] |=
-            u64::from(self.take_steps(context, expander, batch, index)) << (position % 64);
+        if self.take_steps(context, expander, batch, index) {
+            self.finished_ahead.insert(position as u32);
+        }
         true
     }
 
@@ -254,7 +256,13 @@ impl Block {
         let abstract_count = self.queries.abstract_states.len();
         for (_, _, outcome) in expander.outcomes() {
             if let Ok(target) = expander.apply_outcome(context.snapshot, outcome) {
-                steps::check_step(context, expander, from.as_ref(), (outcome, target), &mut self.queries);
+                violations::check_step(
+                    context,
+                    expander,
+                    from.as_ref(),
+                    (outcome, target),
+                    &mut self.queries,
+                );
             }
         }
         self.queries.abstract_states.truncate(abstract_count); // the caller has queried this one
@@ -290,7 +298,8 @@ impl Block {
         expander.select_steps(sleep_set, weight.wrapping_neg(), &mut self.step_counts, &mut self.steps);
     }
 
-    /// Takes all steps, also those asleep, and checks each of them, up to the first finding. Returns false if there are queries.
+    /// Takes all steps, also those asleep, and checks each of them, up to the first finding. Returns false if
+    /// there are queries.
     #[inline(never)]
     fn check_steps(
         &mut self,
@@ -313,7 +322,7 @@ impl Block {
                     continue;
                 }
             };
-            let verdict = steps::check_step(
+            let verdict = violations::check_step(
                 context,
                 expander,
                 from.as_ref(),
@@ -323,7 +332,7 @@ impl Block {
             is_complete &= verdict.is_some();
             if let (Some(Err(violation)), true) = (verdict, is_complete) {
                 let picks = picks_of(expander, step.tree, step.branch as usize);
-                self.finding = Some(violation.into_finding(context, expander, index, (step.tree, picks)));
+                self.finding = Some(violation.into_finding(context, expander, index, step.tree, picks));
                 break;
             }
             if is_complete && !sleep_set.contains(step.tree, step.id) {
@@ -342,7 +351,7 @@ impl Block {
                 return;
             }
             let position = (index - self.range.start) as usize;
-            if self.finished_ahead[position / 64] >> (position % 64) & 1 == 1 {
+            if self.finished_ahead.contains(position as u32) {
                 self.next += u32::from(!is_blocked);
                 continue;
             }
@@ -402,7 +411,7 @@ impl Task for Block {
     fn advance(&mut self, context: &Context, expander: &mut Expander) {
         self.step_counts = StepCounts::new(context.snapshot.rules.forest.trees.len());
         let mut batch = LookupBatch::new(std::mem::take(&mut self.successors));
-        let ran_ahead = self.finished_ahead.iter().any(|&states| states != 0);
+        let ran_ahead = !self.finished_ahead.is_empty();
         self.process_states(context, expander, &mut batch);
         batch.look_up(context.snapshot, expander);
         self.successors = batch.successors;

@@ -4,10 +4,9 @@
 //! order, and so assigns the same numbers to the same values. Digests of the replies detect a changed model.
 
 use std::error::Error;
-use std::fmt;
-use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
 use super::direct::DirectQueries;
 use super::new_states::NewStates;

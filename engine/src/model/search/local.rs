@@ -9,7 +9,6 @@ use std::ops::Range;
 use super::block::{BLOCK_STATES, Block, BlockMode};
 use super::breadth_first::StateBackend;
 use super::journal::{RecordKind, serialize_duplicates};
-use super::last_steps::LastSteps;
 use super::levels::Levels;
 use super::new_states::NewStates;
 use super::regrouping::RegroupingSchedule;
@@ -17,6 +16,7 @@ use super::report::Termination;
 use super::session::{SearchError, Session};
 use super::space::StateSpace;
 use crate::model::layout::Grouping;
+use crate::model::rules::{StepId, UNKNOWN_STEP};
 use crate::model::store::{MAX_STATES, Parents};
 use crate::util::budget::StopReason;
 use crate::util::records::Record;
@@ -241,5 +241,43 @@ impl LocalBackend {
     /// Records the parents of the new states.
     fn record_parents(&mut self) {
         self.new_states.parents.iter().for_each(|&parent| self.parents.push(Some(parent)));
+    }
+}
+
+/// The step by which each state of the frontier was first reached. It determines the state's sleep set.
+///
+/// It covers a range of consecutive states. Any other state has an empty sleep set, which only costs time.
+#[derive(Default)]
+pub struct LastSteps {
+    first: usize,
+    steps: Vec<StepId>,
+}
+
+impl LastSteps {
+    /// Records the steps of the states from number `first` on.
+    pub fn extend(&mut self, first: usize, steps: &[StepId]) {
+        if first != self.first + self.steps.len() {
+            *self = LastSteps { first, steps: Vec::new() };
+        }
+        crate::util::memory::reserve(&mut self.steps, steps.len());
+        self.steps.extend_from_slice(steps);
+    }
+
+    pub fn get(&self, states: Range<u32>) -> Vec<StepId> {
+        let step = |state: u32| self.steps.get((state as usize).checked_sub(self.first)?).copied();
+        states.map(|state| step(state).unwrap_or(UNKNOWN_STEP)).collect()
+    }
+
+    /// Frees the steps of the states before number `end`, once they are a quarter of all.
+    pub fn discard_before(&mut self, end: usize) {
+        let count = end.saturating_sub(self.first).min(self.steps.len());
+        if 4 * count >= self.steps.len() {
+            self.steps.drain(..count);
+            self.first += count;
+        }
+    }
+
+    pub fn bytes(&self) -> usize {
+        size_of_val(&self.steps[..])
     }
 }

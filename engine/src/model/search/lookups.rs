@@ -7,7 +7,8 @@ use crate::model::expand::{
     Expander, MissingUpdate, Snapshot, Step, Successor, Target, edit_few_words, members,
 };
 use crate::model::rules::StepId;
-use crate::model::store::{Key, LeafKey, NEW_NODE, hash, pair, unpair};
+use crate::model::store::{Key, LeafKey, NEW_NODE, pair, unpair};
+use crate::util::hashing::hash;
 
 /// The number of lookups that are batched to hide memory latency.
 pub const LOOKUP_BATCH: usize = u64::BITS as usize;
@@ -190,8 +191,9 @@ impl LookupBatch {
 
     /// Completes the roots of successors with two leaves.
     fn look_up_leaves(&mut self, snapshot: &Snapshot) {
-        let (changed, mut hashes, mut missing) =
-            (std::mem::take(&mut self.changed_leaves), [[0; LOOKUP_BATCH]; 2], 0);
+        let changed = std::mem::take(&mut self.changed_leaves);
+        let mut hashes = [[0; LOOKUP_BATCH]; 2];
+        let mut missing = 0;
         let tables = [0, 1].map(|side| snapshot.store.leaf_table(side));
         for side in 0..2 {
             for position in positions(changed[side]) {

@@ -2,33 +2,30 @@
 //!
 //! * `session`: the loop that alternates between parallel work and queries to Python;
 //! * `task`: a unit of parallel work; `direct`: its queries for runs without footprints;
-//! * `breadth_first`, `levels`, `block`, `new_states`, `last_steps`: exhaustive search, level by level;
+//! * `breadth_first`, `levels`, `block`, `new_states`: exhaustive search, level by level;
 //! * `lookups`: batched lookups of successors; `regrouping`: the choice of a better layout;
 //! * `local`, `cluster`: its backends for one machine and for several;
 //! * `random_walks`, `walker`: random simulation;
 //! * `journal`: checkpoints;
-//! * `violations`, `steps`, `refinement`: checks of states, of steps, and against an abstract model;
+//! * `violations`, `refinement`: checks of states, of steps, and against an abstract model;
 //! * `transitions`: the state graph of a finished search, for liveness checking;
-//! * `space`: the rules and the visited states; `options`, `report`: the input and the result.
+//! * `space`: the rules and the visited states; `report`: the result.
 
 mod block;
 mod breadth_first;
 mod cluster;
 mod direct;
 mod journal;
-mod last_steps;
 mod levels;
 mod local;
 mod lookups;
 mod new_states;
-mod options;
 mod random_walks;
 mod refinement;
 mod regrouping;
 mod report;
 mod session;
 mod space;
-mod steps;
 mod task;
 mod transitions;
 mod violations;
@@ -39,10 +36,10 @@ pub use cluster::{Coordinator, DistributedWalks, Message, Transport, Worker, Wor
 pub use direct::{DirectQuery, Plan};
 pub use journal::{Journal, ModelChanged};
 pub use local::LocalBackend;
-pub use options::SearchOptions;
 pub use random_walks::RandomWalks;
 pub use refinement::Refinement;
 pub use report::{Report, Termination, TraceStep};
+pub use session::SearchOptions;
 pub use session::{Host, ModelRole, Progress, SearchError, Session};
 pub use space::StateSpace;
 pub use transitions::build_state_graph;

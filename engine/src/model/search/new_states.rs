@@ -10,7 +10,7 @@ use super::block::Block;
 use super::lookups::Candidate;
 use super::space::StateSpace;
 use crate::model::rules::StepId;
-use crate::model::store::hash;
+use crate::util::hashing::hash;
 use crate::util::records::Record;
 
 /// Buffers that are reused for every window.

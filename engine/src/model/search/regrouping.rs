@@ -7,7 +7,8 @@
 use super::space::StateSpace;
 use crate::model::layout::{Field, Grouping, Layout, NO_LEAF};
 use crate::model::rules::RuleSet;
-use crate::model::store::hash;
+use crate::util::bit_set::BitSet;
+use crate::util::hashing::hash;
 
 /// The number of states at the first attempt, and the factor from one attempt to the next.
 const FIRST_ATTEMPT: usize = 1 << 15;
@@ -22,13 +23,14 @@ const MAX_FOOTPRINTS: usize = 1 << 12;
 /// The bits of a leaf that are filled, if there are more than two leaves. The rest is for later slots.
 const FILLED_BITS: u32 = 96;
 
+/// A one-word state that uses more bits than this has little room for new values.
 const NEARLY_FULL_BITS: u32 = 56;
 
 /// Decides when to look for a better layout.
 #[derive(Default)]
 pub struct RegroupingSchedule {
-    /// The number of stored and of re-encoded states at the last attempt.
-    last_attempt: (usize, usize),
+    stored_at_last_attempt: usize,
+    reencoded_at_last_attempt: usize,
 }
 
 impl RegroupingSchedule {
@@ -38,19 +40,21 @@ impl RegroupingSchedule {
         if !(FIRST_ATTEMPT..MAX_STATES).contains(&states) || layout.words > MAX_WORDS {
             return None;
         }
-        let reencoded = space.reencoded_states - self.last_attempt.1;
+        let reencoded = space.reencoded_states - self.reencoded_at_last_attempt;
         let is_due = if layout.is_flat() {
             // Nothing beats one word, unless it is nearly full and its slots keep outgrowing it.
             layout.used_bits() > NEARLY_FULL_BITS && reencoded > states
         } else {
             let has_many_nodes = space.store.sizes().iter().sum::<usize>() > states + states / 16;
             (has_many_nodes || layout.leaf_count() > 2)
-                && (states >= ATTEMPT_FACTOR * self.last_attempt.0 || reencoded > 0 && !layout.is_grouped())
+                && (states >= ATTEMPT_FACTOR * self.stored_at_last_attempt
+                    || (reencoded > 0 && !layout.is_grouped()))
         };
         if !is_due || space.store.roots().archived() > 0 {
             return None;
         }
-        self.last_attempt = (states, space.reencoded_states);
+        self.stored_at_last_attempt = states;
+        self.reencoded_at_last_attempt = space.reencoded_states;
         find_grouping(space)
     }
 }
@@ -66,6 +70,7 @@ fn find_grouping(space: &StateSpace) -> Option<Grouping> {
         Some((sample.count_nodes(&grouping), grouping))
     });
     let (nodes, grouping) = candidates.min_by_key(|(nodes, _)| *nodes)?;
+    // A new layout means re-encoding every state, so it must save at least a quarter of the nodes.
     (layout.is_flat() || 4 * nodes < 3 * sample.count_nodes(&layout.grouping())).then_some(grouping)
 }
 
@@ -77,7 +82,9 @@ fn order_by_adjacency(rules: &RuleSet, slots: &[u32]) -> Vec<u32> {
     for (_, members) in footprints.iter().step_by(footprints.len() / MAX_FOOTPRINTS + 1) {
         members.iter().for_each(|&slot| incident[slot as usize].push(members));
     }
-    let (mut shares, mut remaining, mut order) = (vec![0.0_f64; incident.len()], slots.to_vec(), Vec::new());
+    let mut shares = vec![0.0_f64; incident.len()];
+    let mut remaining = slots.to_vec();
+    let mut order = Vec::new();
     while let Some(position) = (0..remaining.len())
         .min_by(|&a, &b| shares[remaining[b] as usize].total_cmp(&shares[remaining[a] as usize]))
     {
@@ -163,17 +170,16 @@ impl Sample<'_> {
     }
 }
 
-/// Estimates the number of values in all states from their hashes in the sample: the fewer of them repeat, the
-/// more values are not in the sample.
+/// Estimates the number of values in all states from their hashes in the sample: the fewer of them repeat,
+/// the more values are not in the sample.
 fn estimate_values(hashes: impl Iterator<Item = u64>) -> usize {
     const BITS: u32 = 18;
-    let mut seen = vec![0_u64; 1 << BITS >> 6];
+    let mut seen = BitSet::with_capacity(1 << BITS);
     let mut distinct = 0;
     for hash in hashes {
-        let bit = hash >> (u64::BITS - BITS);
-        let word = &mut seen[bit as usize / 64];
-        distinct += (!*word >> (bit % 64) & 1) as usize;
-        *word |= 1 << (bit % 64);
+        let bit = (hash >> (u64::BITS - BITS)) as u32;
+        distinct += usize::from(!seen.contains(bit));
+        seen.insert(bit);
     }
     distinct * SAMPLE_STATES / (SAMPLE_STATES + 1 - distinct)
 }

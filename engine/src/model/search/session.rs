@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use super::direct::{DirectQueries, DirectQuery, Plan};
 use super::journal::{Journal, ModelChanged, RecordKind, serialize_digests};
-use super::options::SearchOptions;
 use super::refinement::Refinement;
 use super::report::Termination;
 use super::space::StateSpace;
@@ -411,4 +410,18 @@ fn run_parallel<T: Task>(
         outcome
     });
     if outcome.is_ok() && context.stop.load(Ordering::Relaxed) { poll() } else { outcome }
+}
+
+/// Options and limits of an explicit-state search.
+#[derive(Default, Clone)]
+pub struct SearchOptions {
+    pub max_depth: Option<u64>,
+    pub max_states: Option<u64>,
+    /// Unlike at `max_states`, the search stops between two windows, and can be resumed.
+    pub pause_states: Option<u64>,
+    pub limits: Limits,
+    /// With a disk archive: the most states to keep in memory. `None` means as many as fit.
+    pub max_in_memory: Option<usize>,
+    /// Whether to report a state without successors, unless it is a valid terminal state.
+    pub check_deadlock: bool,
 }

@@ -35,8 +35,9 @@ impl StateSpace {
         let initial_slots = rules.read().expect("rules are not poisoned").slots.len();
         let layout = Layout::new(&rules.read().expect("rules are not poisoned"), initial_slots);
         let store = Store::new(&layout);
-        let (patches, affected, triggers) =
-            (Patches::default(), AffectedTrees::default(), Triggers::default());
+        let patches = Patches::default();
+        let affected = AffectedTrees::default();
+        let triggers = Triggers::default();
         let mut space = StateSpace {
             rules,
             layout,
@@ -169,7 +170,7 @@ impl StateSpace {
         let orbit_size = rules.symmetry.as_ref().map(|symmetry| {
             symmetry.canonicalize(&self.layout, &zero_state, &mut words, &mut SymmetryScratch::default())
         });
-        let is_new = self.store.insert(&words).1;
+        let (_, is_new) = self.store.insert(&words);
         self.orbit_sizes.extend(orbit_size.filter(|_| is_new).as_slice());
         is_new
     }
@@ -270,7 +271,7 @@ impl StateSpace {
         }
         let mut steps = vec![TraceStep { tree: None, picks: Vec::new(), values: self.values(indices[0]) }];
         for pair in indices.windows(2) {
-            let edge = self.successors(pair[0]).into_iter().find(|edge| edge.2 == pair[1]);
+            let edge = self.successors(pair[0]).into_iter().find(|&(_, _, target)| target == pair[1]);
             let (tree, picks, _) = edge.expect("every stored state is a successor of its parent");
             steps.push(TraceStep { tree: Some(tree), picks, values: self.values(pair[1]) });
         }
@@ -280,7 +281,10 @@ impl StateSpace {
     /// Returns the trace that starts in `from` and follows the given (tree, target) pairs.
     pub fn trace_from(&self, mut from: u32, taken: &[(u32, u32)]) -> Vec<TraceStep> {
         let step = |&(tree, to): &(u32, u32)| {
-            let edge = self.successors(from).into_iter().find(|edge| (edge.0, edge.2) == (tree, to));
+            let edge = self
+                .successors(from)
+                .into_iter()
+                .find(|&(step_tree, _, target)| step_tree == tree && target == to);
             let (tree, picks, _) = edge.expect("the steps of a state do not change");
             from = to;
             TraceStep { tree: Some(tree), picks, values: self.values(to) }

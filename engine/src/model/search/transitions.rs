@@ -11,8 +11,8 @@ use super::task::{Context, Queries, Task};
 use crate::model::expand::{Expander, Target, TreeResult};
 use crate::model::liveness::{Labels, StateGraph};
 use crate::model::rules::Leaf;
-use crate::model::store::hash;
 use crate::util::budget::StopReason;
+use crate::util::hashing::hash;
 use crate::util::memory::can_map;
 
 /// The number of blocks that run before their results are merged.

@@ -5,9 +5,9 @@ use std::sync::atomic::Ordering;
 use super::report::{Finding, Tally, TraceStep};
 use super::session::Session;
 use super::task::{Context, Queries, Task};
-use super::{steps, violations};
+use super::violations;
 use crate::model::expand::Expander;
-use crate::model::store::hash;
+use crate::util::hashing::hash;
 
 /// A random walk. As a task, it computes one step at a time.
 pub struct Walker {
@@ -132,14 +132,14 @@ impl Walker {
             Err(missing) => return self.queries.add_update(missing),
         };
         let from = context.refinement.map(|refinement| refinement.abstract_state(context.snapshot, expander));
-        match steps::check_step(context, expander, from.as_ref(), (outcome, target), &mut self.queries) {
+        match violations::check_step(context, expander, from.as_ref(), (outcome, target), &mut self.queries) {
             Some(Ok(())) => {
                 let words = expander.successor().words.clone();
                 self.pending_step = Some(PendingStep { words, tree, picks, random });
             }
             Some(Err(violation)) => {
                 self.finding =
-                    Some(violation.into_finding(context, expander, self.current_state(), (tree, picks)));
+                    Some(violation.into_finding(context, expander, self.current_state(), tree, picks));
             }
             None => {}
         }

@@ -146,7 +146,7 @@ pub fn read_at(file: &File, mut bytes: &mut [u8], mut offset: u64) -> io::Result
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::store::hash;
+    use crate::util::hashing::hash;
 
     #[test]
     fn contains_exactly_the_added_roots() {

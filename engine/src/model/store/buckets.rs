@@ -19,8 +19,8 @@ impl Bucket {
             let (mask, value) = (_mm_set1_epi32(mask as i32), _mm_set1_epi32(value as i32));
             let [a, b, c, d]: [__m128i; 4] = std::mem::transmute(self.0);
             let compare = |entries| _mm_cmpeq_epi32(_mm_and_si128(entries, mask), value);
-            let (low, high) =
-                (_mm_packs_epi32(compare(a), compare(b)), _mm_packs_epi32(compare(c), compare(d)));
+            let low = _mm_packs_epi32(compare(a), compare(b));
+            let high = _mm_packs_epi32(compare(c), compare(d));
             _mm_movemask_epi8(_mm_packs_epi16(low, high)) as u32
         }
     }

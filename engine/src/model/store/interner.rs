@@ -4,6 +4,7 @@ use std::sync::Mutex;
 
 use super::buckets::{BUCKET_ENTRIES, Bucket, prefetch};
 use super::remove_flagged;
+use crate::util::hashing::hash;
 use crate::util::large_pages::{allocate_table, free_table};
 use crate::util::memory::{STACK_BYTES, reserve, stack_allowance};
 use crate::util::records::Record;
@@ -35,20 +36,6 @@ impl Key for [u64; 2] {
     fn serialize(&mut self, record: &mut Record) {
         self.iter_mut().for_each(|word| record.serialize_number(word));
     }
-}
-
-/// Multiplies by an odd constant and folds the 128-bit product, twice, so that every input bit affects every
-/// output bit.
-#[inline]
-pub fn hash(key: u64) -> u64 {
-    let folded = fold(key ^ 0x2545_F491_4F6C_DD1D, 0x9E37_79B9_7F4A_7C15);
-    fold(folded ^ key.rotate_left(32), 0xD6E8_FEB8_6659_FD93)
-}
-
-#[inline]
-fn fold(a: u64, b: u64) -> u64 {
-    let product = u128::from(a) * u128::from(b);
-    (product >> 64) as u64 ^ product as u64
 }
 
 #[inline]
@@ -136,8 +123,8 @@ impl<K: Key> Interner<K> {
         prefetch(self.index.as_ptr().wrapping_add(self.home_position(hash)));
     }
 
-    /// Returns the number of the first key that a lookup of this hash compares, and prefetches it. Without such
-    /// a key, the number is arbitrary. Call `prefetch_index` some time before.
+    /// Returns the number of the first key that a lookup of this hash compares, and prefetches it. Without
+    /// such a key, the number is arbitrary. Call `prefetch_index` some time before.
     #[inline]
     pub fn prefetch_guess(&self, hash: u64) -> u32 {
         let (bucket, mask) = (&self.index[self.home_position(hash)], self.number_mask());
@@ -244,7 +231,8 @@ impl<K: Key> Interner<K> {
             remove_flagged(&mut self.keys, first, duplicates);
             return self.rebuild(self.index.len());
         }
-        // One thread has filled the index in number order, so removing in reverse order breaks no probe sequence.
+        // One thread has filled the index in number order, so removing in reverse order breaks no probe
+        // sequence.
         for number in (first..self.keys.len()).rev() {
             let mut position = self.home_position(self.keys[number].hash());
             let find_entry = |bucket: &Bucket| bucket.select(self.number_mask(), number as u32 + 1);
@@ -318,8 +306,8 @@ impl<K: Key> Interner<K> {
     fn index_in_parallel(&mut self, threads: usize) {
         let (keys, buckets, mask) = (&self.keys[..], self.index.len(), self.number_mask());
         let part_len = buckets.div_ceil(threads);
-        let (parts, overflow) =
-            (Mutex::new(self.index.chunks_mut(part_len).enumerate()), Mutex::new(Vec::new()));
+        let parts = Mutex::new(self.index.chunks_mut(part_len).enumerate());
+        let overflow = Mutex::new(Vec::new());
         let claim = || parts.lock().expect("no thread has panicked").next();
         let work = || {
             while let Some((position, part)) = claim() {

@@ -16,7 +16,7 @@ mod parents;
 mod roots;
 
 pub use archive::{create_temp_file, read_at};
-pub use interner::{Interner, Key, hash};
+pub use interner::{Interner, Key};
 pub use merged::MergedStates;
 pub use orbits::{OrbitSizes, total_size};
 pub use owners::Partitioner;
@@ -344,6 +344,7 @@ mod tests {
     use super::*;
     use crate::model::layout::Fit;
     use crate::model::rules::RuleSet;
+    use crate::util::hashing::hash;
 
     /// A cheap pseudo-random generator.
     fn random(seed: &mut u64) -> u32 {

@@ -4,8 +4,9 @@
 //! each bit of each slot has a random number, and the hash of a state is the XOR of the numbers of its set
 //! bits. The hash is cached for each tree node.
 
-use super::{Store, hash, pair, unpair};
+use super::{Store, pair, unpair};
 use crate::model::layout::{LEAF_WORDS, Layout};
+use crate::util::hashing::hash;
 
 /// The Zobrist hashes of the nodes of one store.
 #[derive(Default)]
@@ -51,6 +52,7 @@ impl Partitioner {
     pub fn owner_of(&self, root: u64, owners: usize) -> usize {
         let digest =
             if self.node_hashes.is_empty() { self.hash_words(0, &[root]) } else { self.hash_node(1, root) };
+        // Scales a 32-bit hash to `0..owners` without a division.
         (((hash(u64::from(digest)) >> 32) * owners as u64) >> 32) as usize
     }
 

@@ -76,7 +76,9 @@ impl PackedStates {
     /// Returns the values of one state, for the slots that existed when it was packed.
     pub fn values(&self, index: usize) -> Vec<u32> {
         let (left, right) = self.roots[index];
+        // A flat state is its root. For any other, the leaves overwrite these words below.
         let mut words = vec![pair(left, right); self.words];
+        // Indexed by tree node: the root is node 1, and node n has the children 2n and 2n + 1.
         let mut ids = vec![0, 0, left, right];
         for (node, table) in self.inner.iter().enumerate() {
             let (left, right) = table[ids[node + 2] as usize];

@@ -60,7 +60,10 @@ impl Parents {
     /// Removes the states from number `first` on that are flagged in `duplicates`. `first` must be positive.
     pub fn remove_duplicates(&mut self, first: u32, duplicates: &[bool]) {
         let (start, mut duplicates) = (self.bit_position(first - 1) + 1, duplicates.iter());
-        for position in start..std::mem::replace(&mut self.len, start) {
+        // Rewrite the bits from `start` on in place. Bits are only dropped, so writing never overtakes
+        // reading.
+        let end = std::mem::replace(&mut self.len, start);
+        for position in start..end {
             let (word, bit) = (&mut self.bits[(position / 64) as usize], 1 << (position % 64));
             let is_state = *word & bit != 0;
             *word &= !bit;

@@ -216,9 +216,10 @@ impl Compiler<'_> {
     }
 
     fn add_gap(&mut self, node: NodeId, child_count: usize) {
-        let cached =
-            self.output.node_cache.gaps.get(&node).filter(|known_values| known_values.0 == child_count);
-        let gap = cached.map(|known_values| known_values.1.clone()).unwrap_or_else(|| self.new_gap());
+        let gap = match self.output.node_cache.gaps.get(&node) {
+            Some((cached_count, gap)) if *cached_count == child_count => gap.clone(),
+            _ => self.new_gap(),
+        };
         self.output.node_cache.gaps.insert(node, (child_count, gap.clone()));
         if gap.relation != EMPTY_RELATION {
             self.output.gaps.push(gap);
@@ -262,7 +263,7 @@ impl Compiler<'_> {
             (Leaf::Outcome(outcome), TreeKind::Step, _) => product.add_effects(outcome),
             (Leaf::Outcome(outcome), TreeKind::Mapping, Some(base)) => {
                 let writes = self.rules.outcomes[outcome as usize].writes.iter();
-                for &(slot, value) in writes.filter(|write| self.order.contains(base + 2 * write.0)) {
+                for &(slot, value) in writes.filter(|&&(slot, _)| self.order.contains(base + 2 * slot)) {
                     product.write_abstract(base + 2 * slot, value);
                 }
             }

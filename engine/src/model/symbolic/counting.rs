@@ -4,8 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::compile::CompiledPath;
-use super::mdd::{EMPTY, SetId, UNIT};
-use super::natural::Natural;
+use super::mdd::{EMPTY, Edge, SetId, UNIT};
 use super::relation::{IDENTITY, Relation};
 use super::space::SymbolicSpace;
 use crate::model::rules::Leaf;
@@ -21,7 +20,7 @@ impl SymbolicSpace {
                 break;
             }
             let mut sum = Natural::default();
-            for &(_, child) in self.mdd.edges(node) {
+            for &Edge { child, .. } in self.mdd.edges(node) {
                 sum.add(&counts[child as usize]);
             }
             counts[node as usize] = sum;
@@ -73,7 +72,7 @@ impl Counter<'_> {
         }
         let mut sum = Natural::default();
         for index in 0..self.space.mdd.edge_count(set) {
-            sum.add(&self.count_all(self.space.mdd.edge(set, index).1));
+            sum.add(&self.count_all(self.space.mdd.edge(set, index).child));
         }
         self.totals.insert(set, sum.clone());
         sum
@@ -90,10 +89,60 @@ impl Counter<'_> {
             return cached.clone();
         }
         let mut sum = Natural::default();
-        self.space.for_each_admitted_edge(set, relation, |(_, child), next| {
+        self.space.for_each_admitted_edge(set, relation, |Edge { child, .. }, next| {
             sum.add(&self.count_satisfying(child, next));
         });
         self.satisfying.insert((set, relation), sum.clone());
         sum
+    }
+}
+
+/// A natural number as 64-bit digits, least significant first. Zero has no digits.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct Natural(pub Vec<u64>);
+
+impl Natural {
+    pub fn one() -> Natural {
+        Natural(vec![1])
+    }
+
+    pub fn add(&mut self, other: &Natural) {
+        if self.0.len() < other.0.len() {
+            self.0.resize(other.0.len(), 0);
+        }
+        let mut carry = false;
+        for (index, digit) in self.0.iter_mut().enumerate() {
+            let addend = other.0.get(index).copied().unwrap_or(0);
+            if addend == 0 && !carry && index >= other.0.len() {
+                return;
+            }
+            let (sum, overflow) = digit.overflowing_add(addend);
+            let (sum, carry_overflow) = sum.overflowing_add(u64::from(carry));
+            (*digit, carry) = (sum, overflow || carry_overflow);
+        }
+        if carry {
+            self.0.push(1);
+        }
+    }
+
+    pub fn to_le_bytes(&self) -> Vec<u8> {
+        self.0.iter().flat_map(|digit| digit.to_le_bytes()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_carry_goes_through_all_digits() {
+        let mut sum = Natural(vec![u64::MAX, u64::MAX]);
+        sum.add(&Natural::one());
+        assert_eq!(sum, Natural(vec![0, 0, 1]));
+        let mut small = Natural::one();
+        small.add(&sum);
+        assert_eq!(small, Natural(vec![1, 0, 1]));
+        small.add(&Natural::default());
+        assert_eq!(small, Natural(vec![1, 0, 1]));
     }
 }

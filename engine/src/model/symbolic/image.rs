@@ -40,7 +40,7 @@ impl SymbolicSpace {
 
     /// Returns one of the set's edges at the aligned position.
     pub fn edge_at(&self, set: SetId, alignment: &Alignment, index: usize) -> Edge {
-        if alignment.in_set { self.mdd.edge(set, index) } else { (0, set) }
+        if alignment.in_set { self.mdd.edge(set, index) } else { Edge { value: 0, child: set } }
     }
 
     /// Returns the row and the child for one edge, if `relation` admits its value. The relation must not be a
@@ -52,7 +52,7 @@ impl SymbolicSpace {
         alignment: &Alignment,
         index: usize,
     ) -> Option<(Row, SetId)> {
-        let (before, child) = self.edge_at(set, alignment, index);
+        let Edge { value: before, child } = self.edge_at(set, alignment, index);
         if !alignment.in_relation {
             return Some((Row { before, after: before, next: relation, source: relation }, child));
         }
@@ -90,7 +90,7 @@ impl SymbolicSpace {
         let alignment = self.align(set, relation);
         for index in 0..self.edge_count_at(set, &alignment) {
             if let Some((row, child)) = self.matching_row(set, relation, &alignment, index) {
-                visit((row.before, child), row.next);
+                visit(Edge { value: row.before, child }, row.next);
             }
         }
     }
@@ -110,7 +110,7 @@ impl SymbolicSpace {
         let mut edges = Vec::new();
         let mut is_complete = true;
         for index in 0..self.edge_count_at(set, &alignment) {
-            let (value, child) = self.edge_at(set, &alignment, index);
+            let Edge { value, child } = self.edge_at(set, &alignment, index);
             for number in 0.. {
                 let Some(row) = self.row_at(relation, &alignment, value, number) else { break };
                 if self.is_defined(row, child) {
@@ -131,9 +131,9 @@ impl SymbolicSpace {
         if child == EMPTY {
             return;
         }
-        match edges.binary_search_by_key(&value, |edge| edge.0) {
-            Ok(index) => edges[index].1 = self.union(edges[index].1, child),
-            Err(index) => edges.insert(index, (value, child)),
+        match edges.binary_search_by_key(&value, |edge| edge.value) {
+            Ok(index) => edges[index].child = self.union(edges[index].child, child),
+            Err(index) => edges.insert(index, Edge { value, child }),
         }
     }
 
@@ -160,11 +160,13 @@ impl SymbolicSpace {
         }
         let result = if from < end {
             let below = self.successors(set, from + 1);
-            self.apply_steps(from, &[(0, set)], &[(0, below)])
+            self.apply_steps(from, &[Edge { value: 0, child: set }], &[Edge { value: 0, child: below }])
         } else {
             let edges = self.mdd.edges(set).to_vec();
-            let below: Vec<Edge> =
-                edges.iter().map(|&(value, child)| (value, self.successors(child, from + 1))).collect();
+            let below: Vec<Edge> = edges
+                .iter()
+                .map(|&Edge { value, child }| Edge { value, child: self.successors(child, from + 1) })
+                .collect();
             self.apply_steps(from, &edges, &below)
         };
         self.check_node_limits();
@@ -172,8 +174,8 @@ impl SymbolicSpace {
     }
 
     fn apply_steps(&mut self, position: u32, edges: &[Edge], below: &[Edge]) -> SetId {
-        let mut result_edges: Vec<Edge> = below.iter().copied().filter(|edge| edge.1 != EMPTY).collect();
-        for &(value, child) in edges {
+        let mut result_edges: Vec<Edge> = below.iter().copied().filter(|edge| edge.child != EMPTY).collect();
+        for &Edge { value, child } in edges {
             let count = self.table.cell(position, value).map_or(0, |cell| cell.steps.len());
             for index in 0..count {
                 let row = self.table.cell(position, value).expect("the cell exists").steps[index];
@@ -199,9 +201,10 @@ impl SymbolicSpace {
         if let Some(cached) = self.cache.get(Op::Enabled, set, from) {
             return cached;
         }
-        let edges = if from < end { vec![(0, set)] } else { self.mdd.edges(set).to_vec() };
+        let edges =
+            if from < end { vec![Edge { value: 0, child: set }] } else { self.mdd.edges(set).to_vec() };
         let mut result_edges = Vec::new();
-        for &(value, child) in &edges {
+        for &Edge { value, child } in &edges {
             let mut enabling = self.enabled_states(child, from + 1);
             let count = self.table.cell(from, value).map_or(0, |cell| cell.guards.len());
             for index in 0..count {
@@ -249,7 +252,7 @@ impl SymbolicSpace {
         let alignment = self.align(set, relation);
         let edge_count_at = self.edge_count_at(set, &alignment);
         for index in 0..edge_count_at {
-            let (value, child) =
+            let Edge { value, child } =
                 self.edge_at(set, &alignment, if prefer_last { edge_count_at - 1 - index } else { index });
             for number in 0.. {
                 let Some(row) = self.row_at(relation, &alignment, value, number) else { break };
@@ -273,23 +276,25 @@ impl SymbolicSpace {
         if from == END || self.cache.get(Op::Probed, set, from).is_some() {
             return;
         }
-        let edges = if from < end { vec![(0, set)] } else { self.mdd.edges(set).to_vec() };
-        for &(value, child) in &edges {
+        let edges =
+            if from < end { vec![Edge { value: 0, child: set }] } else { self.mdd.edges(set).to_vec() };
+        for &Edge { value, child } in &edges {
             self.run_probes(child, from + 1);
-            self.run_cell_probes(child, (from, value), |cell| &cell.probes, false);
+            self.run_cell_probes(child, from, value, |cell| &cell.probes, false);
         }
         self.cache_result(Op::Probed, set, from, 1);
     }
 
     /// Runs the failure probes of one cell; only the new ones if `only_new` is set.
     pub fn run_failure_probes(&mut self, position: u32, value: u32, child: SetId, only_new: bool) {
-        self.run_cell_probes(child, (position, value), |cell| &cell.failures, only_new);
+        self.run_cell_probes(child, position, value, |cell| &cell.failures, only_new);
     }
 
     fn run_cell_probes(
         &mut self,
         child: SetId,
-        (position, value): (u32, u32),
+        position: u32,
+        value: u32,
         select_probes: fn(&Cell) -> &ProbeEntries,
         only_new: bool,
     ) {

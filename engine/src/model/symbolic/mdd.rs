@@ -17,7 +17,17 @@ pub const EMPTY: SetId = 0;
 pub const UNIT: SetId = 1;
 
 /// A value and the child that it leads to.
-pub type Edge = (u32, SetId);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Edge {
+    pub value: u32,
+    pub child: SetId,
+}
+
+/// Returns the child for `value` among edges that are sorted by value, or `EMPTY` if there is none.
+#[inline]
+pub fn find_child(edges: &[Edge], value: u32) -> SetId {
+    edges.binary_search_by_key(&value, |edge| edge.value).map_or(EMPTY, |index| edges[index].child)
+}
 
 pub struct Mdd {
     pub order: VariableOrder,
@@ -86,7 +96,7 @@ impl Mdd {
     pub fn make_node(&mut self, slot: u32, base: usize) -> SetId {
         let node = match self.stack[base..] {
             [] => EMPTY,
-            [(0, child)] => child,
+            [Edge { value: 0, child }] => child,
             _ => self.find_or_insert(slot, base),
         };
         self.stack.truncate(base);
@@ -99,7 +109,7 @@ impl Mdd {
             return EMPTY;
         }
         let base = self.stack.len();
-        self.stack.push((value, child));
+        self.stack.push(Edge { value, child });
         self.make_node(slot, base)
     }
 
@@ -156,7 +166,7 @@ impl Mdd {
         }
         for node in (2..self.slots.len()).rev() {
             if live[node] {
-                for &(_, child) in self.edges(node as SetId) {
+                for &Edge { child, .. } in self.edges(node as SetId) {
                     live[child as usize] = true;
                 }
             }
@@ -184,8 +194,8 @@ impl Mdd {
             self.slots[nodes] = self.slots[node];
             self.starts[nodes] = edges as u32;
             for from in range {
-                let (value, child) = self.edges[from];
-                self.edges[edges] = (value, new_ids[child as usize]);
+                let Edge { value, child } = self.edges[from];
+                self.edges[edges] = Edge { value, child: new_ids[child as usize] };
                 edges += 1;
             }
             nodes += 1;
@@ -209,7 +219,7 @@ impl Mdd {
 
 fn hash(slot: u32, edges: &[Edge]) -> u64 {
     let mut hash = u64::from(slot).wrapping_mul(0xA24B_AED4_963E_E407);
-    for &(value, child) in edges {
+    for &Edge { value, child } in edges {
         hash = (hash ^ (u64::from(value) << 32 | u64::from(child))).wrapping_mul(0x9FB2_1C65_1E98_DF25);
         hash ^= hash >> 29;
     }

@@ -2,14 +2,14 @@
 //!
 //! * `mdd`: the nodes; `order`: the variable order; `cache`: the operation cache;
 //! * `space`: the MDD together with a model's compiled rules;
-//! * `sets`, `counting`, `values`: set operations, counts, and the values of each slot;
+//! * `sets`, `counting`: set operations, counts, and the values of each slot;
 //! * `relation`: the guards and effects of footprints, slot by slot;
 //! * `product`, `compile`: translation of one footprint, and of a tree, to relations;
 //! * `table`: the relations of all rules, indexed by top position and value;
 //! * `image`, `saturation`: successors and reachability;
 //! * `preimage`, `fairness`: predecessors and fair cycles;
 //! * `refinement`: refinement checking;
-//! * `reorder`, `sifting`: changing and optimising the variable order;
+//! * `sifting`: changing and optimising the variable order;
 //! * `witness`: extraction of single states and steps;
 //! * `abort`: cancellation.
 //!
@@ -22,25 +22,22 @@ mod counting;
 mod fairness;
 mod image;
 mod mdd;
-mod natural;
 mod order;
 mod preimage;
 mod product;
 mod refinement;
 mod relation;
-mod reorder;
 mod saturation;
 mod sets;
 mod sifting;
 mod space;
 mod table;
-mod values;
 mod witness;
 
 pub use abort::{AbortFlag, AbortReason};
 pub use compile::{Probe, ProbeCondition, ProbeKind};
+pub use counting::Natural;
 pub use mdd::{EMPTY, SetId};
-pub use natural::Natural;
 pub use refinement::AbstractModel;
 pub use relation::IDENTITY;
 pub use space::SymbolicSpace;

@@ -7,7 +7,7 @@
 
 use std::hash::Hash;
 
-use super::mdd::{EMPTY, Edge, SetId};
+use super::mdd::{EMPTY, Edge, SetId, find_child};
 use super::order::END;
 use super::relation::{EMPTY_RELATION, IDENTITY, Relation};
 use super::space::SymbolicSpace;
@@ -43,13 +43,16 @@ impl SymbolicSpace {
         if self.mdd.position(set) != position {
             return if value == 0 { set } else { EMPTY };
         }
-        let edges = self.mdd.edges(set);
-        edges.binary_search_by_key(&value, |edge| edge.0).map_or(EMPTY, |index| edges[index].1)
+        find_child(self.mdd.edges(set), value)
     }
 
     /// Returns the edges of `set` at `position`, which must not be below the set's top node.
     fn edges_at(&self, set: SetId, position: u32) -> Vec<Edge> {
-        if self.mdd.position(set) == position { self.mdd.edges(set).to_vec() } else { vec![(0, set)] }
+        if self.mdd.position(set) == position {
+            self.mdd.edges(set).to_vec()
+        } else {
+            vec![Edge { value: 0, child: set }]
+        }
     }
 }
 
@@ -96,7 +99,7 @@ impl Preimage<'_> {
         let position = alignment.position;
         let mut edges = Vec::new();
         for index in 0..self.space.edge_count_at(within, &alignment) {
-            let (value, child) = self.space.edge_at(within, &alignment, index);
+            let Edge { value, child } = self.space.edge_at(within, &alignment, index);
             let mut sources = EMPTY;
             for number in 0.. {
                 let Some(row) = self.space.row_at(relation, &alignment, value, number) else { break };
@@ -108,7 +111,7 @@ impl Preimage<'_> {
                 }
             }
             if sources != EMPTY {
-                edges.push((value, sources));
+                edges.push(Edge { value, child: sources });
             }
         }
         let result = self.space.node_at(position, &edges);
@@ -130,14 +133,14 @@ impl Preimage<'_> {
             return cached;
         }
         let mut edges = Vec::new();
-        for (value, child) in self.space.edges_at(within, from) {
+        for Edge { value, child } in self.space.edges_at(within, from) {
             let below = self.space.child_at(target, from, value);
             let mut sources = self.under_all_steps(child, below, from + 1);
-            sources = self.add_cell_sources((from, value), child, sources, |space, after| {
+            sources = self.add_cell_sources(from, value, child, sources, |space, after| {
                 space.child_at(target, from, after)
             });
             if sources != EMPTY {
-                edges.push((value, sources));
+                edges.push(Edge { value, child: sources });
             }
         }
         let result = self.space.node_at(from, &edges);
@@ -148,7 +151,8 @@ impl Preimage<'_> {
     /// value)`.
     fn add_cell_sources(
         &mut self,
-        (position, value): (u32, u32),
+        position: u32,
+        value: u32,
         child: SetId,
         mut sources: SetId,
         targets: impl Fn(&SymbolicSpace, u32) -> SetId,
@@ -183,27 +187,24 @@ impl Preimage<'_> {
         }
         let all_edges = self.space.edges_at(within, from);
         let mut goal_edges: Vec<Edge> = Vec::with_capacity(all_edges.len());
-        for &(value, child) in &all_edges {
+        for &Edge { value, child } in &all_edges {
             let goal = self.space.child_at(goal, from, value);
-            goal_edges.push((value, self.closure(child, goal, from + 1)));
+            goal_edges.push(Edge { value, child: self.closure(child, goal, from + 1) });
         }
         let mut has_grown = true;
         while has_grown && !self.space.is_aborted() {
             has_grown = false;
-            for (index, &(value, child)) in all_edges.iter().enumerate() {
-                let before = goal_edges[index].1;
-                let sources = self.add_cell_sources((from, value), child, before, |_, after| {
-                    goal_edges
-                        .binary_search_by_key(&after, |edge| edge.0)
-                        .map_or(EMPTY, |index| goal_edges[index].1)
-                });
+            for (index, &Edge { value, child }) in all_edges.iter().enumerate() {
+                let before = goal_edges[index].child;
+                let sources = self
+                    .add_cell_sources(from, value, child, before, |_, after| find_child(&goal_edges, after));
                 if sources != before {
-                    goal_edges[index].1 = self.closure(child, sources, from + 1);
+                    goal_edges[index].child = self.closure(child, sources, from + 1);
                     has_grown = true;
                 }
             }
         }
-        goal_edges.retain(|edge| edge.1 != EMPTY);
+        goal_edges.retain(|edge| edge.child != EMPTY);
         let result = self.space.node_at(from, &goal_edges);
         self.space.check_node_limits();
         memoize(&mut self.closure_memo, (within, result, from), result);

@@ -318,7 +318,7 @@ impl<'r> Product<'r> {
     /// Returns the number of slots that a counter includes.
     fn slot_count(&self, counter: usize) -> u32 {
         let counts = self.parts.values().flat_map(|part| &part.counters);
-        counts.filter(|count| count.0 == counter).count() as u32
+        counts.filter(|&&(other, ..)| other == counter).count() as u32
     }
 
     /// Returns whether all counters can still meet their constraints, given how many slots remain for each.

@@ -82,7 +82,7 @@ impl SymbolicSpace {
                 let last = observed.map(|slot| order.position(slot) + 1).max().unwrap_or(0);
                 let writes = rules.outcomes[outcome as usize].writes.iter();
                 for &(slot, _) in
-                    writes.filter(|write| write.1 != 0 && !order.contains(abstract_slot(write.0)))
+                    writes.filter(|&&(slot, value)| value != 0 && !order.contains(abstract_slot(slot)))
                 {
                     let position = positions.entry(slot).or_default();
                     *position = last.max(*position);
@@ -152,7 +152,7 @@ impl SymbolicSpace {
                     return;
                 }
                 let mut missing = BTreeSet::new();
-                remaining = self.subtract_footprint(remaining, &rules, &order, (path, outcome), &mut missing);
+                remaining = self.subtract_footprint(remaining, &rules, &order, path, outcome, &mut missing);
                 if missing.is_empty() && !self.is_aborted() {
                     spec.subtracted.insert(node);
                 }
@@ -173,7 +173,8 @@ impl SymbolicSpace {
         changes: SetId,
         spec: &RuleSet,
         order: &VariableOrder,
-        (path, outcome): (&[(i64, u32)], u32),
+        path: &[(i64, u32)],
+        outcome: u32,
         missing: &mut BTreeSet<(u32, u32)>,
     ) -> SetId {
         let observed = spec

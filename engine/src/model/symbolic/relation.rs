@@ -118,7 +118,7 @@ impl Relations {
         let is_empty = match &line.next {
             Continuation::Always(next) => *next == EMPTY_RELATION,
             Continuation::Depends { zero, other } => *zero == EMPTY_RELATION && *other == EMPTY_RELATION,
-            Continuation::Listed(rows) => rows.iter().all(|row| row.2 == EMPTY_RELATION),
+            Continuation::Listed(rows) => rows.iter().all(|&(_, _, next)| next == EMPTY_RELATION),
         };
         if is_empty {
             return EMPTY_RELATION;
@@ -165,7 +165,7 @@ impl Relations {
         let RelationData::Line(entry) = &mut self.relations[number as usize - 1] else { return };
         if let Continuation::Listed(rows) = &entry.line.next {
             let row = |&(before, after, next)| Row { before, after, next, source: number };
-            entry.rows = rows.iter().filter(|row| row.2 != EMPTY_RELATION).map(row).collect();
+            entry.rows = rows.iter().filter(|&&(_, _, next)| next != EMPTY_RELATION).map(row).collect();
             return;
         }
         let size = rules.slots[entry.line.slot as usize].size;

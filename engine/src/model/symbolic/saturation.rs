@@ -14,7 +14,7 @@
 //! An aborted round returns a set between its input and the reachable states.
 
 use super::cache::Op;
-use super::mdd::{EMPTY, Edge, SetId};
+use super::mdd::{EMPTY, Edge, SetId, find_child};
 use super::order::END;
 use super::relation::Relation;
 use super::space::SymbolicSpace;
@@ -63,16 +63,17 @@ impl SymbolicSpace {
             let mut edges = self.mdd.edges(set).to_vec();
             let mut worklist = Vec::with_capacity(edges.len());
             for edge in &mut edges {
-                let child = self.saturate_from(edge.1, top_position + 1, is_closed);
-                worklist.push(WorkItem { value: edge.0, only_new: is_closed && child == edge.1 });
-                edge.1 = child;
+                let child = self.saturate_from(edge.child, top_position + 1, is_closed);
+                worklist.push(WorkItem { value: edge.value, only_new: is_closed && child == edge.child });
+                edge.child = child;
             }
             result = self.fire_to_fixpoint(top_position, edges, worklist);
         }
         let mut below = top_position;
         while let Some(skipped_position) = self.table.step_positions.last_in(from, below) {
             let worklist = vec![WorkItem { value: 0, only_new: is_closed && result == set }];
-            result = self.fire_to_fixpoint(skipped_position, vec![(0, result)], worklist);
+            result =
+                self.fire_to_fixpoint(skipped_position, vec![Edge { value: 0, child: result }], worklist);
             below = skipped_position;
         }
         result
@@ -97,8 +98,8 @@ impl SymbolicSpace {
             while let (Some(cell), false) = (self.table.cell(position, value), self.is_aborted()) {
                 let rows = if only_new { &cell.new_steps } else { &cell.steps };
                 let Some(&row) = rows.get(next_row) else { break };
-                let Ok(index) = edges.binary_search_by_key(&value, |edge| edge.0) else { break };
-                let child = edges[index].1;
+                let Ok(index) = edges.binary_search_by_key(&value, |edge| edge.value) else { break };
+                let child = edges[index].child;
                 next_row += 1;
                 if !self.is_defined(row, child) {
                     continue;
@@ -117,8 +118,8 @@ impl SymbolicSpace {
             }
         }
         for WorkItem { value, only_new } in to_probe {
-            if let Ok(index) = edges.binary_search_by_key(&value, |edge| edge.0) {
-                self.run_failure_probes(position, value, edges[index].1, only_new);
+            if let Ok(index) = edges.binary_search_by_key(&value, |edge| edge.value) {
+                self.run_failure_probes(position, value, edges[index].child, only_new);
             }
         }
         self.check_node_limits();
@@ -127,9 +128,9 @@ impl SymbolicSpace {
 
     /// Adds `child` to the set that `value` leads to. Returns whether that set grew.
     fn grow_edge(&mut self, edges: &mut Vec<Edge>, value: u32, child: SetId) -> bool {
-        let before = edges.binary_search_by_key(&value, |edge| edge.0).map_or(EMPTY, |index| edges[index].1);
+        let before = find_child(edges, value);
         self.add_edge(edges, value, child);
-        let after = edges.binary_search_by_key(&value, |edge| edge.0).map_or(EMPTY, |index| edges[index].1);
+        let after = find_child(edges, value);
         before != after
     }
 }

@@ -1,8 +1,9 @@
-//! Union, difference and intersection of MDDs.
+//! Union, difference and intersection of MDDs, and the values that each slot takes in one.
 
 use super::cache::Op;
 use super::mdd::{EMPTY, Edge, SetId, UNIT};
 use super::order::END;
+use super::refinement::ABSTRACT_BASE;
 use super::space::SymbolicSpace;
 
 impl SymbolicSpace {
@@ -80,18 +81,18 @@ impl SymbolicSpace {
         loop {
             let (left, right) = (cursor_a.edge(self), cursor_b.edge(self));
             let value = match (left, right) {
-                (Some(left), Some(right)) => left.0.min(right.0),
-                (Some(left), None) => left.0,
-                (None, Some(right)) => right.0,
+                (Some(left), Some(right)) => left.value.min(right.value),
+                (Some(left), None) => left.value,
+                (None, Some(right)) => right.value,
                 (None, None) => break,
             };
-            let left = left.filter(|edge| edge.0 == value);
-            let right = right.filter(|edge| edge.0 == value);
+            let left = left.filter(|edge| edge.value == value);
+            let right = right.filter(|edge| edge.value == value);
             cursor_a.index += usize::from(left.is_some());
             cursor_b.index += usize::from(right.is_some());
-            let child = combine(self, left.map(|edge| edge.1), right.map(|edge| edge.1));
+            let child = combine(self, left.map(|edge| edge.child), right.map(|edge| edge.child));
             if child != EMPTY {
-                self.mdd.stack.push((value, child));
+                self.mdd.stack.push(Edge { value, child });
             }
         }
         (self.mdd.order.slot(position), base)
@@ -126,9 +127,51 @@ impl EdgeCursor {
 
     fn edge(&self, space: &SymbolicSpace) -> Option<Edge> {
         if self.skips {
-            (self.index == 0).then_some((0, self.node))
+            (self.index == 0).then_some(Edge { value: 0, child: self.node })
         } else {
             (self.index < space.mdd.edge_count(self.node)).then(|| space.mdd.edge(self.node, self.index))
         }
+    }
+}
+
+impl SymbolicSpace {
+    /// Returns, for each slot of the model, the sorted values that it has in some state of the set.
+    pub fn values(&self, set: SetId) -> Vec<Vec<u32>> {
+        let order = &self.mdd.order;
+        let mut slot_values: Vec<Vec<u32>> = vec![Vec::new(); order.extent()];
+        if set == EMPTY {
+            return slot_values;
+        }
+        // A skipped slot holds 0. `skips` is a difference array of the skipped ranges of positions.
+        let mut skips = vec![0_i64; order.len() as usize + 1];
+        let mut skip = |from: u32, to: u32| {
+            skips[from as usize] += 1;
+            skips[if to == END { order.len() } else { to } as usize] -= 1;
+        };
+        skip(0, self.mdd.position(set));
+        let live = self.mdd.reachable(&[set]);
+        for node in (2..=set).filter(|&node| live[node as usize]) {
+            if self.is_aborted() {
+                break;
+            }
+            let slot = self.mdd.slot(node);
+            for &Edge { value, child } in self.mdd.edges(node) {
+                skip(order.position(slot) + 1, self.mdd.position(child));
+                if !slot_values[slot as usize].contains(&value) {
+                    slot_values[slot as usize].push(value);
+                }
+            }
+        }
+        let mut skipping = 0;
+        for position in 0..order.len() {
+            skipping += skips[position as usize];
+            let values = &mut slot_values[order.slot(position) as usize];
+            if skipping > 0 && !values.contains(&0) {
+                values.push(0);
+            }
+            values.sort_unstable();
+        }
+        slot_values.truncate(order.count_below(ABSTRACT_BASE));
+        slot_values
     }
 }

@@ -1,4 +1,4 @@
-//! Dynamic variable reordering by sifting.
+//! Changes of the variable order: to a given order, or to a better one that sifting finds.
 //!
 //! See Rudell, "Dynamic variable ordering for ordered binary decision diagrams" (ICCAD 1993). Swapping two
 //! adjacent slots touches only their nodes. Each slot in turn is moved through all positions, and then back
@@ -7,9 +7,11 @@
 use std::sync::Arc;
 
 use super::abort::AbortFlag;
-use super::mdd::{self, EMPTY, Mdd, SetId, UNIT};
+use super::mdd::{EMPTY, Edge, Mdd, SetId, UNIT};
 use super::order::VariableOrder;
+use super::relation::{Continuation, Effect, IDENTITY, Line, Relation};
 use super::space::SymbolicSpace;
+use crate::model::rules::RuleSet;
 use crate::util::hashing::FastMap;
 
 /// The work limit of one sifting, for each node.
@@ -21,13 +23,13 @@ const MAX_GROWTH: f64 = 1.1;
 
 struct CountedNode {
     slot: u32,
-    edges: Vec<mdd::Edge>,
+    edges: Vec<Edge>,
     /// The reference count: incoming edges and roots.
     references: u32,
 }
 
 impl CountedNode {
-    fn new(slot: u32, edges: Vec<mdd::Edge>) -> CountedNode {
+    fn new(slot: u32, edges: Vec<Edge>) -> CountedNode {
         CountedNode { slot, edges, references: 0 }
     }
 }
@@ -38,7 +40,7 @@ struct Sifter<'w> {
     free: Vec<SetId>,
     order: Vec<u32>,
     /// The unique table of each position.
-    levels: Vec<FastMap<Vec<mdd::Edge>, SetId>>,
+    levels: Vec<FastMap<Vec<Edge>, SetId>>,
     spans: Spans,
     /// The objective: the sum over all positions of the nodes there, times one plus the footprints that span
     /// it.
@@ -79,13 +81,13 @@ impl SymbolicSpace {
 impl Sifter<'_> {
     fn new<'w>(mdd: &Mdd, roots: &[SetId], spans: Spans, abort: &'w AbortFlag) -> Sifter<'w> {
         let order = mdd.order.slots().to_vec();
-        let mut levels: Vec<FastMap<Vec<mdd::Edge>, SetId>> = vec![FastMap::default(); order.len()];
+        let mut levels: Vec<FastMap<Vec<Edge>, SetId>> = vec![FastMap::default(); order.len()];
         let mut nodes: Vec<CountedNode> = (0..mdd.len() as SetId)
             .map(|id| CountedNode::new(mdd.slot(id), mdd.edges(id).to_vec()))
             .collect();
         for id in 2..nodes.len() {
             for index in 0..nodes[id].edges.len() {
-                let child = nodes[id].edges[index].1;
+                let child = nodes[id].edges[index].child;
                 nodes[child as usize].references += 1;
             }
             levels[mdd.position(id as SetId) as usize].insert(nodes[id].edges.clone(), id as SetId);
@@ -159,7 +161,7 @@ impl Sifter<'_> {
         self.order.swap(position, position + 1);
         self.effort += upper.len() + 1;
         let lower = self.order[position];
-        let tests_lower = |sifter: &Self, edge: &mdd::Edge| sifter.nodes[edge.1 as usize].slot == lower;
+        let tests_lower = |sifter: &Self, edge: &Edge| sifter.nodes[edge.child as usize].slot == lower;
         let (dependent, independent): (Vec<_>, Vec<_>) =
             upper.into_iter().partition(|(edges, _)| edges.iter().any(|edge| tests_lower(self, edge)));
         self.levels[position + 1].extend(independent); // these nodes have no child on the other slot
@@ -171,30 +173,36 @@ impl Sifter<'_> {
 
     /// Rewrites a node after a swap, so that it tests the slot now at `position` first and its old slot
     /// second.
-    fn rewrite_node(&mut self, position: usize, edges: &[mdd::Edge], id: SetId) {
+    fn rewrite_node(&mut self, position: usize, edges: &[Edge], id: SetId) {
         let lower = self.order[position];
-        let mut paths: Vec<(u32, mdd::Edge)> = Vec::new();
-        for &(value, child) in edges {
+        // Each path through the two slots: the value of the slot that now comes first, and the edge below it.
+        let mut paths: Vec<(u32, Edge)> = Vec::new();
+        for &Edge { value, child } in edges {
             if self.nodes[child as usize].slot == lower {
                 paths.extend(
-                    self.nodes[child as usize].edges.iter().map(|&(first, below)| (first, (value, below))),
+                    self.nodes[child as usize]
+                        .edges
+                        .iter()
+                        .map(|below| (below.value, Edge { value, child: below.child })),
                 );
             } else {
-                paths.push((0, (value, child)));
+                paths.push((0, Edge { value, child }));
             }
         }
         paths.sort_unstable();
         self.effort += paths.len();
-        let new_edges: Vec<mdd::Edge> = paths
-            .chunk_by(|left, right| left.0 == right.0)
+        let new_edges: Vec<Edge> = paths
+            .chunk_by(|(left, _), (right, _)| left == right)
             .map(|group| {
-                (group[0].0, self.find_or_insert(position + 1, group.iter().map(|path| path.1).collect()))
+                let (value, _) = group[0];
+                let child = self.find_or_insert(position + 1, group.iter().map(|&(_, edge)| edge).collect());
+                Edge { value, child }
             })
             .collect();
-        for &(_, child) in &new_edges {
+        for &Edge { child, .. } in &new_edges {
             self.nodes[child as usize].references += 1;
         }
-        for &(_, child) in edges {
+        for &Edge { child, .. } in edges {
             self.release(position, child);
         }
         self.nodes[id as usize].edges.clone_from(&new_edges);
@@ -202,14 +210,14 @@ impl Sifter<'_> {
         self.levels[position].insert(new_edges, id);
     }
 
-    fn find_or_insert(&mut self, position: usize, edges: Vec<mdd::Edge>) -> SetId {
-        if let [(0, child)] = edges[..] {
+    fn find_or_insert(&mut self, position: usize, edges: Vec<Edge>) -> SetId {
+        if let [Edge { value: 0, child }] = edges[..] {
             return child;
         }
         if let Some(&existing) = self.levels[position].get(&edges) {
             return existing;
         }
-        for &(_, child) in &edges {
+        for &Edge { child, .. } in &edges {
             self.nodes[child as usize].references += 1;
         }
         let node = CountedNode::new(self.order[position], edges.clone());
@@ -237,7 +245,7 @@ impl Sifter<'_> {
         }
         let edges = std::mem::take(&mut node.edges);
         self.levels[position].remove(&edges);
-        for (_, child) in edges {
+        for Edge { child, .. } in edges {
             // never reaches 0: the nodes just created have the same children
             self.nodes[child as usize].references -= 1;
         }
@@ -255,7 +263,9 @@ impl Sifter<'_> {
             for id in ids {
                 let base = mdd.stack.len();
                 let edges = self.nodes[id as usize].edges.iter();
-                mdd.stack.extend(edges.map(|&(value, child)| (value, new_ids[child as usize])));
+                mdd.stack.extend(
+                    edges.map(|&Edge { value, child }| Edge { value, child: new_ids[child as usize] }),
+                );
                 new_ids[id as usize] = mdd.make_node(slot, base);
             }
         }
@@ -277,7 +287,7 @@ impl Spans {
     fn new(order: &[u32], footprints: Vec<(u32, Vec<u32>)>) -> Spans {
         let positions: FastMap<u32, usize> =
             order.iter().enumerate().map(|(position, &slot)| (slot, position)).collect();
-        let mut sets: Vec<Vec<u32>> = footprints.into_iter().map(|footprint| footprint.1).collect();
+        let mut sets: Vec<Vec<u32>> = footprints.into_iter().map(|(_, slots)| slots).collect();
         sets.sort_unstable();
         sets.dedup();
         sets.retain(|slots| !slots.is_empty());
@@ -296,8 +306,8 @@ impl Spans {
     /// Updates the spans when slot `down` at `position` is swapped with slot `up` below it.
     fn swap(&mut self, position: usize, down: u32, up: u32) {
         let none = Vec::new();
-        let (of_down, of_up) =
-            (self.footprints_of.get(&down).unwrap_or(&none), self.footprints_of.get(&up).unwrap_or(&none));
+        let of_down = self.footprints_of.get(&down).unwrap_or(&none);
+        let of_up = self.footprints_of.get(&up).unwrap_or(&none);
         for number in of_down.iter().filter(|number| of_up.binary_search(number).is_err()) {
             let (first, last) = &mut self.ends[*number];
             if *first == position {
@@ -320,5 +330,50 @@ impl Spans {
                 self.span_counts[position + 1] -= 1;
             }
         }
+    }
+}
+
+impl SymbolicSpace {
+    /// Switches to another variable order, and updates `roots` to the new ids. `prepare` must be called
+    /// again.
+    ///
+    /// If aborted, the sets and the order are unchanged.
+    pub fn reorder(&mut self, order: Vec<u32>, roots: &mut [SetId]) {
+        self.mdd.collect_garbage(roots);
+        let old = std::mem::replace(&mut self.mdd, Mdd::new(VariableOrder::new(order)));
+        self.cache.clear();
+        self.discard_compiled_rules();
+        let shared = std::sync::Arc::clone(&self.rules);
+        let rules = shared.read().expect("rules are not poisoned");
+        let mut new_ids: Vec<SetId> = vec![EMPTY, UNIT];
+        for node in 2..old.len() as SetId {
+            if self.is_aborted() {
+                break;
+            }
+            let mut result = EMPTY;
+            for &Edge { value, child } in old.edges(node) {
+                let write = self.write_relation(&rules, old.slot(node), value);
+                let branch = self.image(new_ids[child as usize], write);
+                result = self.union(result, branch);
+            }
+            new_ids.push(result);
+        }
+        if self.is_aborted() {
+            self.mdd = old;
+            self.cache.clear();
+            self.relations.clear();
+            return;
+        }
+        for root in roots {
+            *root = new_ids[*root as usize];
+        }
+    }
+
+    fn write_relation(&mut self, rules: &RuleSet, slot: u32, value: u32) -> Relation {
+        if value == 0 {
+            return IDENTITY; // the slot already holds 0
+        }
+        let (guards, effects) = (Vec::new(), vec![Effect::Write(value)]);
+        self.relations.add(rules, Line { slot, guards, effects, next: Continuation::Always(IDENTITY) })
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::compile::CompiledGap;
-use super::mdd::{EMPTY, SetId};
+use super::mdd::{EMPTY, Edge, SetId};
 use super::refinement::ABSTRACT_BASE;
 use super::relation::{IDENTITY, Relation};
 use super::space::SymbolicSpace;
@@ -55,7 +55,7 @@ impl SymbolicSpace {
         }
         while self.mdd.edge_count(set) > 0 {
             let index = if prefer_last { self.mdd.edge_count(set) - 1 } else { 0 };
-            let (value, child) = self.mdd.edge(set, index);
+            let Edge { value, child } = self.mdd.edge(set, index);
             state.set(self.mdd.slot(set), value);
             set = child;
         }
@@ -112,7 +112,8 @@ impl PredecessorSearch<'_> {
         let in_set = mdd.position(set) == position;
         let in_relation = relation != IDENTITY && relations.slot(relation) == slot;
         for index in 0..if in_set { mdd.edge_count(set) } else { 1 } {
-            let (value, child) = if in_set { mdd.edge(set, index) } else { (0, set) };
+            let Edge { value, child } =
+                if in_set { mdd.edge(set, index) } else { Edge { value: 0, child: set } };
             let (after, next) = if in_relation {
                 match relations.row(relation, value) {
                     Some(row) => (row.after, row.next),

@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::permutations::{ClassPermutations, MAX_ATOMS, swap_adjacent};
-use crate::model::store::hash;
+use crate::util::hashing::hash;
 
 /// The largest shift applied to the weights of later slots, in bits.
 const MAX_WEIGHT_SHIFT: u32 = 36;
@@ -67,7 +67,8 @@ pub struct CellIds {
 impl CellIds {
     #[inline]
     pub fn get(&self, slot: u32, value: u32) -> u32 {
-        self.ids[(self.spans[slot as usize].0 + value) as usize]
+        let (start, _) = self.spans[slot as usize];
+        self.ids[(start + value) as usize]
     }
 
     fn find(&self, (slot, value): (u32, u32)) -> Option<u32> {
@@ -82,12 +83,14 @@ impl CellIds {
         let (start, capacity) = self.spans[slot as usize];
         if value >= capacity {
             // A moved table leaves a hole; doubling keeps the holes smaller than the tables.
-            let span = (self.ids.len() as u32, (value + 1).max(2 * capacity));
+            let new_start = self.ids.len() as u32;
+            let new_capacity = (value + 1).max(2 * capacity);
             self.ids.extend_from_within(start as usize..(start + capacity) as usize);
-            self.ids.resize((span.0 + span.1) as usize, u32::MAX);
-            self.spans[slot as usize] = span;
+            self.ids.resize((new_start + new_capacity) as usize, u32::MAX);
+            self.spans[slot as usize] = (new_start, new_capacity);
         }
-        self.ids[(self.spans[slot as usize].0 + value) as usize] = cell;
+        let (start, _) = self.spans[slot as usize];
+        self.ids[(start + value) as usize] = cell;
     }
 }
 
@@ -141,7 +144,8 @@ impl Symmetry {
         for (swap, supplied) in swaps.iter().enumerate() {
             for (&from, &to) in cells.iter().zip(&supplied.cells) {
                 let number = self.cell_ids.find(to).ok_or("a transposition maps to an unregistered cell")?;
-                if (from.1 == 0) != (to.1 == 0) {
+                let is_default = |(_, value): (u32, u32)| value == 0;
+                if is_default(from) != is_default(to) {
                     return Err(String::from("a transposition swaps a default and a non-default value"));
                 }
                 self.swaps[swap].push(number);
@@ -192,15 +196,16 @@ impl Symmetry {
             .collect();
         self.weights.resize(self.cells.len() * atoms, 0);
         for cell in first_new..self.cells.len() {
+            let (slot, value) = self.cells[cell];
             for atom in 0..atoms {
-                if self.cells[cell].1 == 0 || self.weights[cell * atoms + atom] != 0 {
+                if value == 0 || self.weights[cell * atoms + atom] != 0 {
                     continue;
                 }
                 self.weight_count += 1;
                 // Earlier slots get larger weights, so that most steps keep the order of the atoms. A
                 // canonical state then differs little from its parent, which the store and the expander need
                 // for speed.
-                let weight = hash(self.weight_count) >> (6 + self.cells[cell].0.min(MAX_WEIGHT_SHIFT)) | 1;
+                let weight = hash(self.weight_count) >> (6 + slot.min(MAX_WEIGHT_SHIFT)) | 1;
                 let mut stack = vec![(cell, atom)];
                 while let Some((cell, atom)) = stack.pop() {
                     if self.weights[cell * atoms + atom] == 0 {

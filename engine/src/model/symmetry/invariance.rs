@@ -90,9 +90,9 @@ impl<'a> SymmetryCheck<'a> {
         }
         // Compare the recorded writes first. They can differ and still have the same effect, so fall back to
         // comparing the actual changes, which reads every written slot.
-        let effects =
-            (self.recorded_effects(&original, Some(permutation)), self.recorded_effects(&permuted, None));
-        if effects.0.is_some() && effects.0 == effects.1 {
+        let expected = self.recorded_effects(&original, Some(permutation));
+        let actual = self.recorded_effects(&permuted, None);
+        if expected.is_some() && expected == actual {
             return Ok(true);
         }
         let mut changes = Vec::new();
@@ -157,8 +157,8 @@ impl<'a> SymmetryCheck<'a> {
             }
             Observation::Next { group, after } => {
                 // The source group orders its members differently, so all of them must be listed.
-                let (source, slots) =
-                    (symmetry.permute_group(inverse, group), &self.rules.groups[group as usize].slots);
+                let source = symmetry.permute_group(inverse, group);
+                let slots = &self.rules.groups[group as usize].slots;
                 let (mut first, mut position) = (0, 0);
                 loop {
                     position = self.observe(Observation::Next { group: source, after: position });
@@ -303,7 +303,7 @@ pub fn explain_asymmetry(
             for other in atom + 1..class.size {
                 let mut swap: Permutation = vec![0; symmetry.classes.len()];
                 swap[number] = class.transpositions[atom * class.size + other];
-                if is_invariant_on_orbit(rules, (symmetry, abstract_symmetry), tree, values, &swap)? {
+                if is_invariant_on_orbit(rules, symmetry, abstract_symmetry, tree, values, &swap)? {
                     symmetric.push((first + atom, first + other));
                 }
             }
@@ -319,7 +319,8 @@ pub type Asymmetry = (u32, Pairs, Pairs);
 
 fn is_invariant_on_orbit(
     rules: &RuleSet,
-    (symmetry, abstract_symmetry): (&Symmetry, Option<&Symmetry>),
+    symmetry: &Symmetry,
+    abstract_symmetry: Option<&Symmetry>,
     tree: u32,
     values: &[u32],
     swap: &[u32],

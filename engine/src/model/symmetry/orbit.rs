@@ -8,7 +8,7 @@
 
 use super::images::{Permutation, Symmetry};
 use crate::model::layout::Layout;
-use crate::model::store::hash;
+use crate::util::hashing::hash;
 
 /// One thread's reusable buffers for canonicalisation.
 #[derive(Default)]
@@ -71,12 +71,12 @@ impl Symmetry {
         if scratch.parent_signatures.is_empty() {
             scratch.parent_signatures.resize(self.atoms, 0);
             for (index, &word) in parent.iter().enumerate() {
-                self.update_signatures(layout, index, (0, word), word, &mut scratch.parent_signatures);
+                self.update_signatures(layout, index, 0, word, word, &mut scratch.parent_signatures);
             }
         }
         scratch.signatures.clone_from(&scratch.parent_signatures);
         for (index, (&old, &new)) in parent.iter().zip(words).enumerate() {
-            self.update_signatures(layout, index, (old, new), old ^ new, &mut scratch.signatures);
+            self.update_signatures(layout, index, old, new, old ^ new, &mut scratch.signatures);
         }
     }
 
@@ -86,7 +86,8 @@ impl Symmetry {
         &self,
         layout: &Layout,
         index: usize,
-        (old, new): (u64, u64),
+        old: u64,
+        new: u64,
         mut changed: u64,
         signatures: &mut [u64],
     ) {

@@ -122,8 +122,8 @@ impl Reader {
 
     /// Removes the completed operations and returns them as records.
     fn drain(&mut self, py: Python<'_>) -> PyResult<Vec<u8>> {
-        let (stream, drain) =
-            (self.stream.as_mut().ok_or_else(finished)?, self.drain.get_or_insert_default());
+        let stream = self.stream.as_mut().ok_or_else(finished)?;
+        let drain = self.drain.get_or_insert_default();
         py.detach(|| drain.take(&mut stream.recorder, false)).map_err(to_python_error)
     }
 

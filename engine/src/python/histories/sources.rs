@@ -34,7 +34,8 @@ fn export_table(py: Python<'_>, table: Split) -> PyResult<Table<'_>> {
     Ok((table.names, columns, SharedColumn::Int64(table.lines).into_memoryview(py)?, table.set_aside))
 }
 
-/// Adds a string, an integer, a Boolean or `None`. Returns `None` for an object that would not decode as itself.
+/// Adds a string, an integer, a Boolean or `None`. Returns `None` for an object that would not decode as
+/// itself.
 fn push_scalar(column: &mut ColumnBuilder, cell: &Bound<'_, PyAny>, digits: &mut String) -> Option<()> {
     if cell.is_none() {
         column.push(Kind::Null, "");
@@ -214,7 +215,8 @@ impl Cells {
         SharedColumn::Int64(values.collect()).into_memoryview(py)
     }
 
-    /// Returns the fields of each cell's `Time`, which are zero for an empty cell, or `None` unless all are plain.
+    /// Returns the fields of each cell's `Time`, which are zero for an empty cell, or `None` unless all are
+    /// plain.
     fn times<'py>(&self, py: Python<'py>) -> PyResult<Option<[Buffer<'py>; 3]>> {
         let (mut whole, mut billionths, mut forms) = (Vec::new(), Vec::new(), Vec::new());
         for (_, text) in self.0.iter() {

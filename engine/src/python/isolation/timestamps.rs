@@ -39,23 +39,26 @@ pub fn replay_timestamps(
     sessions: bool,
     time: bool,
 ) -> PyResult<(Vec<StampTuple>, Vec<(&'static str, u64)>, (u64, u64, u64, u64))> {
+    let (process, outcome, invoked, returned, begin, commit) = rows;
+    let (offsets, kind, key, value) = micro;
+    let (bounds, items) = values;
     let stamped = timestamps::TimestampedColumns {
-        process: column(&rows.0)?,
-        outcome: column(&rows.1)?,
-        invoked: column(&rows.2)?,
-        returned: column(&rows.3)?,
-        begin: column(&rows.4)?,
-        commit: column(&rows.5)?,
-        offsets: column(&micro.0)?,
-        kind: column(&micro.1)?,
-        key: column(&micro.2)?,
-        value: column(&micro.3)?,
-        bounds: column(&values.0)?,
-        items: column(&values.1)?,
+        process: column(&process)?,
+        outcome: column(&outcome)?,
+        invoked: column(&invoked)?,
+        returned: column(&returned)?,
+        begin: column(&begin)?,
+        commit: column(&commit)?,
+        offsets: column(&offsets)?,
+        kind: column(&kind)?,
+        key: column(&key)?,
+        value: column(&value)?,
+        bounds: column(&bounds)?,
+        items: column(&items)?,
         initial,
     };
     let mode = if serializable { timestamps::Mode::Serializable } else { timestamps::Mode::Snapshot };
-    let py = rows.0.py();
+    let py = process.py();
     let found =
         py.detach(|| timestamps::replay(&stamped, mode, sessions, time)).map_err(PyValueError::new_err)?;
     let tuple = |finding: &timestamps::TimestampAnomaly| {

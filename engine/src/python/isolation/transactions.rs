@@ -30,17 +30,19 @@ impl Transactions {
         values: (Bound<'_, PyAny>, Bound<'_, PyAny>),
         timed: bool,
     ) -> PyResult<Transactions> {
+        let (offsets, kind, key, value) = micro;
+        let (bounds, items) = values;
         let columns = TransactionColumns {
             process: column(process)?,
             outcome: column(outcome)?,
             invoked: column(invoked)?,
             returned: column(returned)?,
-            offsets: column(&micro.0)?,
-            kind: column(&micro.1)?,
-            key: column(&micro.2)?,
-            value: column(&micro.3)?,
-            bounds: column(&values.0)?,
-            items: column(&values.1)?,
+            offsets: column(&offsets)?,
+            kind: column(&kind)?,
+            key: column(&key)?,
+            value: column(&value)?,
+            bounds: column(&bounds)?,
+            items: column(&items)?,
             has_real_time: timed,
         };
         let found =
@@ -95,7 +97,7 @@ impl Facts {
     /// The known version order, as (key, earlier writer, later writer).
     #[getter]
     fn order(&self) -> Vec<(u32, u32, u32)> {
-        self.0.version_order.clone()
+        self.0.version_order.iter().map(|edge| (edge.key, edge.earlier, edge.later)).collect()
     }
 
     /// Each session's transactions in order.
@@ -133,16 +135,17 @@ impl Registers {
         timed: bool,
         partial: bool,
     ) -> PyResult<Registers> {
+        let (offsets, kind, key, value, position) = micro;
         let columns = registers::RegisterColumns {
             process: column(process)?,
             outcome: column(outcome)?,
             invoked: column(invoked)?,
             returned: column(returned)?,
-            offsets: column(&micro.0)?,
-            kind: column(&micro.1)?,
-            key: column(&micro.2)?,
-            value: column(&micro.3)?,
-            position: column(&micro.4)?,
+            offsets: column(&offsets)?,
+            kind: column(&kind)?,
+            key: column(&key)?,
+            value: column(&value)?,
+            position: column(&position)?,
             initial,
             has_real_time: timed,
             is_partial: partial,

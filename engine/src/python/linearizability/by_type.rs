@@ -11,10 +11,9 @@ use crate::history::linearizability::by_type::{
     CheckOptions, Compounds, DataType, Discipline, HistoryRow, ObjectHistory, ObjectResult, partition_by_key,
 };
 use crate::history::linearizability::history::{OPEN, Role};
+use crate::history::reading::{FAIL, INFO};
 use crate::python::interrupts::check_memory;
 
-const FAIL: u8 = 1;
-const INFO: u8 = 2;
 /// Time between checks for signals.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -175,14 +174,15 @@ struct Columns {
 
 impl Columns {
     fn new(py: Python<'_>, buffers: &ColumnBuffers) -> PyResult<Columns> {
+        let (function, outcome, key, argument, result, invoked, returned) = buffers;
         let columns = Columns {
-            function: buffers.0.to_vec(py)?,
-            outcome: buffers.1.to_vec(py)?,
-            key: buffers.2.to_vec(py)?,
-            argument: buffers.3.to_vec(py)?,
-            result: buffers.4.to_vec(py)?,
-            invoked: buffers.5.to_vec(py)?,
-            returned: buffers.6.to_vec(py)?,
+            function: function.to_vec(py)?,
+            outcome: outcome.to_vec(py)?,
+            key: key.to_vec(py)?,
+            argument: argument.to_vec(py)?,
+            result: result.to_vec(py)?,
+            invoked: invoked.to_vec(py)?,
+            returned: returned.to_vec(py)?,
         };
         let lengths = [columns.outcome.len(), columns.key.len(), columns.argument.len()];
         let others = [columns.result.len(), columns.invoked.len(), columns.returned.len()];

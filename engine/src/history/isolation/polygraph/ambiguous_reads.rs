@@ -163,8 +163,8 @@ pub fn count_ambiguous_reads(polygraph: &Polygraph, precedence: Option<&Preceden
         .iter()
         .filter(is_ambiguous)
         .for_each(|read| counts[read.key as usize] += 1);
-    let mut keys: Vec<(u32, u32)> = (0u32..).zip(counts).filter(|entry| entry.1 > 0).collect();
-    keys.sort_by_key(|entry| Reverse(entry.1));
+    let mut keys: Vec<(u32, u32)> = (0u32..).zip(counts).filter(|&(_, count)| count > 0).collect();
+    keys.sort_by_key(|&(_, count)| Reverse(count));
     keys
 }
 
@@ -185,7 +185,7 @@ pub fn narrow_candidates(
     let without_reads = Facts { reads: Vec::new(), ..facts.clone() };
     let base_reachability = match (level, base) {
         (weak::WeakLevel::Atomic, BaseOrder::Sessions | BaseOrder::RealTime) => {
-            compute_precedence(&without_reads, base, budget)?.map(|closure| closure.1.reach)
+            compute_precedence(&without_reads, base, budget)?.map(|(_, precedence, _)| precedence.reach)
         }
         _ => None,
     };

@@ -4,7 +4,14 @@
 //! the solver being correct.
 
 use super::encoding::{Polygraph, StrongLevel};
-use crate::history::isolation::facts::AmbiguousRead;
+use crate::history::isolation::facts::{AmbiguousRead, WrittenKeys};
+
+/// A committed write of a key. Writer 0 is the initial transaction.
+#[derive(Clone, Copy)]
+struct Commit {
+    writer: u32,
+    time: usize,
+}
 
 /// Starts and commits the transactions in the given event order.
 ///
@@ -20,25 +27,16 @@ pub fn replay(polygraph: &Polygraph, order: &[u32]) -> Option<Vec<u32>> {
     }
     let facts = polygraph.facts;
     let mut mismatches = Vec::new();
-    let mut read_offsets = vec![0usize; facts.count + 1];
-    for read in &facts.reads {
-        read_offsets[read.reader as usize + 1] += 1;
-    }
-    for index in 0..facts.count {
-        read_offsets[index + 1] += read_offsets[index];
-    }
-    let mut written_keys: Vec<Vec<u32>> = vec![Vec::new(); facts.count];
-    for (writers, key) in facts.writers.iter().zip(0u32..) {
-        writers.iter().for_each(|&writer| written_keys[writer as usize].push(key));
-    }
-    let mut last_commits = vec![(0u32, 0usize); facts.writers.len()];
+    let read_offsets = facts.read_offsets();
+    let written_keys = WrittenKeys::new(facts);
+    let mut last_commits = vec![Commit { writer: 0, time: 0 }; facts.writers.len()];
     let mut started = vec![0usize; facts.count];
     for (time, &node) in order.iter().enumerate() {
         let Some(txn) = polygraph.transaction(node).filter(|&txn| txn != 0) else { continue };
         if node == polygraph.start(txn) {
             started[txn as usize] = time;
-            let own_reads = &facts.reads[read_offsets[txn as usize]..read_offsets[txn as usize + 1]];
-            if own_reads.iter().any(|read| last_commits[read.key as usize].0 != read.writer) {
+            let own_reads = &facts.reads[read_offsets.range(txn)];
+            if own_reads.iter().any(|read| last_commits[read.key as usize].writer != read.writer) {
                 return None;
             }
             let first = facts.ambiguous_reads.partition_point(|read| read.reader < txn);
@@ -48,18 +46,18 @@ pub fn replay(polygraph: &Polygraph, order: &[u32]) -> Option<Vec<u32>> {
                 .zip(first as u32..);
             let is_wrong = |read: &AmbiguousRead| {
                 let writers = &facts.candidate_writers[read.value as usize];
-                writers.binary_search(&last_commits[read.key as usize].0).is_err()
+                writers.binary_search(&last_commits[read.key as usize].writer).is_err()
             };
             mismatches.extend(ambiguous_reads.filter(|(read, _)| is_wrong(read)).map(|(_, index)| index));
         }
         if node == polygraph.commit(txn) {
-            for &key in &written_keys[txn as usize] {
-                let (other, commit_time) = last_commits[key as usize];
-                let overlaps = other != 0 && commit_time > started[txn as usize];
+            for &key in written_keys.keys(txn) {
+                let previous = last_commits[key as usize];
+                let overlaps = previous.writer != 0 && previous.time > started[txn as usize];
                 if overlaps && polygraph.level == StrongLevel::Snapshot {
                     return None;
                 }
-                last_commits[key as usize] = (txn, time);
+                last_commits[key as usize] = Commit { writer: txn, time };
             }
         }
     }

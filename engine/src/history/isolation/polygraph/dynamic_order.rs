@@ -12,6 +12,16 @@ use crate::util::hashing::FastSet;
 /// The label of a fixed edge, which depends on no literal.
 pub const NO_LITERAL: u32 = u32::MAX;
 
+/// The last visit of a node by a search.
+#[derive(Clone, Copy, Default)]
+struct Visit {
+    /// The number of that search.
+    epoch: u32,
+    parent: u32,
+    /// The label of the edge from the parent.
+    literal: u32,
+}
+
 pub struct DynamicOrder {
     fixed_successors: Digraph,
     fixed_predecessors: Digraph,
@@ -19,8 +29,7 @@ pub struct DynamicOrder {
     added_predecessors: Vec<Vec<(u32, u32)>>,
     added_edges: Vec<(u32, u32)>,
     position: Vec<u32>,
-    /// Per node: (epoch of the last search that visited it, parent, literal of the edge from the parent).
-    visits: Vec<(u32, u32, u32)>,
+    visits: Vec<Visit>,
     epoch: u32,
     /// The fixed edges of all cycles and paths returned so far.
     pub used_fixed_edges: FastSet<(u32, u32)>,
@@ -39,7 +48,7 @@ impl DynamicOrder {
             added_predecessors: vec![Vec::new(); node_count],
             added_edges: Vec::new(),
             position,
-            visits: vec![(0, 0, 0); node_count],
+            visits: vec![Visit::default(); node_count],
             epoch: 0,
             used_fixed_edges: FastSet::default(),
         }
@@ -85,22 +94,24 @@ impl DynamicOrder {
         let mut descendants = Vec::new();
         let mut queue = VecDeque::from([(start, NO_LITERAL, start)]);
         while let Some((node, literal, from)) = queue.pop_front() {
-            if self.visits[node as usize].0 == self.epoch {
+            if self.visits[node as usize].epoch == self.epoch {
                 continue;
             }
-            self.visits[node as usize] = (self.epoch, from, literal);
+            self.visits[node as usize] = Visit { epoch: self.epoch, parent: from, literal };
             if node == end {
                 return Err(self.collect_path_literals(start, end));
             }
             descendants.push(node);
             for &next in self.fixed_successors.successors(node) {
-                if self.position[next as usize] <= max_position && self.visits[next as usize].0 != self.epoch
+                if self.position[next as usize] <= max_position
+                    && self.visits[next as usize].epoch != self.epoch
                 {
                     queue.push_front((next, NO_LITERAL, node));
                 }
             }
             for &(next, literal) in &self.added_successors[node as usize] {
-                if self.position[next as usize] <= max_position && self.visits[next as usize].0 != self.epoch
+                if self.position[next as usize] <= max_position
+                    && self.visits[next as usize].epoch != self.epoch
                 {
                     queue.push_back((next, literal, node));
                 }
@@ -113,7 +124,7 @@ impl DynamicOrder {
         let mut literals = Vec::new();
         let mut node = end;
         while node != start {
-            let (_, from, literal) = self.visits[node as usize];
+            let Visit { parent: from, literal, .. } = self.visits[node as usize];
             if literal == NO_LITERAL {
                 self.used_fixed_edges.insert((from, node));
             } else {
@@ -130,15 +141,15 @@ impl DynamicOrder {
         self.epoch += 1;
         let mut ancestors = Vec::new();
         let mut stack = vec![from];
-        self.visits[from as usize].0 = self.epoch;
+        self.visits[from as usize].epoch = self.epoch;
         while let Some(node) = stack.pop() {
             ancestors.push(node);
             let added = self.added_predecessors[node as usize].iter().map(|&(before, _)| before);
             for before in self.fixed_predecessors.successors(node).iter().copied().chain(added) {
                 if self.position[before as usize] >= min_position
-                    && self.visits[before as usize].0 != self.epoch
+                    && self.visits[before as usize].epoch != self.epoch
                 {
-                    self.visits[before as usize].0 = self.epoch;
+                    self.visits[before as usize].epoch = self.epoch;
                     stack.push(before);
                 }
             }

@@ -12,9 +12,9 @@
 //! Parallel snapshot isolation has one event per transaction and no rw edges. Instead, no path may lead from
 //! the target of an rw dependency back to its source.
 
-use crate::history::isolation::facts::Facts;
-use crate::history::isolation::weak::BaseOrder;
-use crate::history::isolation::weak::emit_base_edges;
+use crate::history::isolation::facts::{Facts, VersionEdge};
+use crate::history::isolation::weak::{BaseOrder, emit_base_edges};
+use crate::util::csr::Csr;
 use crate::util::digraph::Digraph;
 
 /// An isolation level that depends on the version order.
@@ -82,9 +82,8 @@ pub struct Polygraph<'a> {
     pub writers: Vec<Vec<u32>>,
     /// Per key: the id of its first version. Versions are numbered in the order of `writers`.
     first_versions: Vec<u32>,
-    /// Per version: its offset in `readers`.
-    reader_offsets: Vec<u32>,
-    readers: Vec<u32>,
+    /// Per version: the transactions that read it.
+    readers: Csr<u32>,
 }
 
 impl<'a> Polygraph<'a> {
@@ -112,32 +111,22 @@ impl<'a> Polygraph<'a> {
             decisions: Vec::new(),
             writers,
             first_versions,
-            reader_offsets: vec![0; version_count as usize + 1],
-            readers: vec![0; facts.reads.len()],
+            readers: Csr::default(),
         };
-        polygraph.index_readers();
+        polygraph.index_readers(version_count as usize);
         polygraph.add_initial_edges(base);
         polygraph
     }
 
-    fn index_readers(&mut self) {
+    fn index_readers(&mut self, version_count: usize) {
         let versions: Vec<u32> = self
             .facts
             .reads
             .iter()
             .map(|read| self.find_version(read.key, read.writer).unwrap_or(0))
             .collect();
-        for &version in &versions {
-            self.reader_offsets[version as usize + 1] += 1;
-        }
-        for index in 1..self.reader_offsets.len() {
-            self.reader_offsets[index] += self.reader_offsets[index - 1];
-        }
-        let mut next = self.reader_offsets.clone();
-        for (read, &version) in self.facts.reads.iter().zip(&versions) {
-            self.readers[next[version as usize] as usize] = read.reader;
-            next[version as usize] += 1;
-        }
+        let readers = self.facts.reads.iter().map(|read| read.reader);
+        self.readers = Csr::from_pairs(version_count, versions.iter().copied().zip(readers));
     }
 
     fn find_version(&self, key: u32, writer: u32) -> Option<u32> {
@@ -147,10 +136,7 @@ impl<'a> Polygraph<'a> {
 
     /// Returns the readers of the version that `writer` installed for `key`.
     pub fn readers(&self, key: u32, writer: u32) -> &[u32] {
-        self.find_version(key, writer).map_or(&[], |version| {
-            &self.readers[self.reader_offsets[version as usize] as usize
-                ..self.reader_offsets[version as usize + 1] as usize]
-        })
+        self.find_version(key, writer).map_or(&[], |version| self.readers.row(version))
     }
 
     fn events_per_transaction(&self) -> u32 {
@@ -236,7 +222,9 @@ impl<'a> Polygraph<'a> {
         for read in self.facts.reads.iter().filter(|read| read.writer != 0) {
             self.add_known_edge(self.commit(read.writer), self.start(read.reader));
         }
-        for &(key, earlier, later) in self.facts.version_order.iter().filter(|edge| edge.1 != 0) {
+        for &VersionEdge { key, earlier, later } in
+            self.facts.version_order.iter().filter(|edge| edge.earlier != 0)
+        {
             self.decide(WriteOrder { key, earlier, later }, DecisionReason::Given, |_, _| false);
         }
     }

@@ -114,7 +114,8 @@ impl<'a, 'b> Explainer<'a, 'b> {
                 Edge { source: reader, target: earlier, kind: EdgeKind::ReadWrite { key } },
             ),
         };
-        Some((self.find_path(edge.1, edge.0, record.link_count), closing))
+        let (source, target) = edge;
+        Some((self.find_path(target, source, record.link_count), closing))
     }
 
     /// Returns a shortest path that uses only the first `link_count` links.

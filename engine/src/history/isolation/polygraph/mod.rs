@@ -6,7 +6,6 @@ mod certificate;
 mod dynamic_order;
 mod encoding;
 mod explain;
-mod lazy_clauses;
 mod proof;
 mod prune;
 mod reachability;

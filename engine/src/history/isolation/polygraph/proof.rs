@@ -47,7 +47,8 @@ impl LevelQuery<'_> {
     }
 
     pub fn is_violated(&self, budget: &Budget) -> Result<bool, StopReason> {
-        match prune_and_solve(self.facts, self.level, self.base, budget).0 {
+        let (verdict, _) = prune_and_solve(self.facts, self.level, self.base, budget);
+        match verdict {
             PolygraphVerdict::Violated(_) => Ok(true),
             PolygraphVerdict::Stopped { stop, .. } => Err(stop),
             PolygraphVerdict::Holds | PolygraphVerdict::InternalError => Ok(false),

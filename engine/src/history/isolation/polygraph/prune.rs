@@ -9,6 +9,7 @@ use std::rc::Rc;
 use super::ambiguous_reads::propagate_reads;
 use super::encoding::{DecisionReason, Polygraph, StrongLevel, WriteOrder};
 use super::reachability::Closure;
+use crate::history::isolation::vector_clocks::ChainPosition;
 use crate::history::isolation::weak::BaseOrder;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
@@ -98,17 +99,21 @@ pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Res
 pub type WriterChains = Vec<Vec<Vec<u32>>>;
 
 pub fn group_writers(polygraph: &Polygraph, base: BaseOrder) -> WriterChains {
-    let mut position = vec![(0, 0); polygraph.facts.count];
+    let mut position = vec![ChainPosition { chain: 0, position: 0 }; polygraph.facts.count];
     for (session, session_id) in polygraph.facts.sessions.iter().zip(1u32..) {
         for (&txn, index) in session.iter().zip(0u32..) {
-            position[txn as usize] = if base == BaseOrder::None { (txn, 0) } else { (session_id, index) };
+            position[txn as usize] = if base == BaseOrder::None {
+                ChainPosition { chain: txn, position: 0 }
+            } else {
+                ChainPosition { chain: session_id, position: index }
+            };
         }
     }
     let group_key_writers = |writers: &Vec<u32>| {
         let mut sorted = writers[1..].to_vec();
         sorted.sort_unstable_by_key(|&txn| position[txn as usize]);
         sorted
-            .chunk_by(|&a, &b| position[a as usize].0 == position[b as usize].0)
+            .chunk_by(|&a, &b| position[a as usize].chain == position[b as usize].chain)
             .map(<[u32]>::to_vec)
             .collect()
     };

@@ -1,15 +1,16 @@
 //! Transitive closure over events: vector clocks when sessions form chains, otherwise a bit matrix.
 
 use super::encoding::Polygraph;
-use crate::history::isolation::vector_clocks::{NO_CHAIN, compute_vector_clocks};
+use crate::history::isolation::vector_clocks::{ChainPosition, compute_vector_clocks};
 use crate::history::isolation::weak::BaseOrder;
+use crate::util::bit_set::BitSet;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
 
 /// A reflexive transitive closure.
 pub enum Closure {
     /// Per node: the number of nodes of each chain that reach it.
-    Chains { width: usize, rows: Vec<u32>, positions: Vec<(u32, u32)> },
+    Chains { width: usize, rows: Vec<u32>, positions: Vec<ChainPosition> },
     /// Per node: the set of nodes that reach it.
     Bits { words: usize, rows: Vec<u64> },
 }
@@ -40,15 +41,15 @@ impl Closure {
     ) -> Result<Closure, StopReason> {
         budget.check_memory((graph.len() * words * 8) as u64)?;
         let mut rows = vec![0u64; graph.len() * words];
-        let mut ancestors = vec![0u64; words];
+        let mut ancestors = BitSet::with_capacity(graph.len());
         for &node in order {
             budget.check()?;
-            let row = &mut rows[node as usize * words..][..words];
-            row[node as usize / 64] |= 1 << (node % 64);
-            ancestors.copy_from_slice(row);
+            let mut row = BitSet { words: &mut rows[node as usize * words..][..words] };
+            row.insert(node);
+            ancestors.words.copy_from_slice(row.words);
             for &next in graph.successors(node) {
-                let row = &mut rows[next as usize * words..][..words];
-                row.iter_mut().zip(&ancestors).for_each(|(word, &incoming)| *word |= incoming);
+                let mut row = BitSet { words: &mut rows[next as usize * words..][..words] };
+                row.union_with(&ancestors);
             }
         }
         Ok(Closure::Bits { words, rows })
@@ -61,13 +62,13 @@ impl Closure {
         order: &[u32],
         budget: &Budget,
     ) -> Result<Closure, StopReason> {
-        let mut positions = vec![(NO_CHAIN, u32::MAX); graph.len()];
+        let mut positions = vec![ChainPosition::NONE; graph.len()];
         let initial = [vec![0]];
         for (chain, session) in polygraph.facts.sessions.iter().chain(&initial).enumerate() {
             let mut position = 0;
             for &txn in session {
                 for node in polygraph.start(txn)..=polygraph.commit(txn) {
-                    positions[node as usize] = (chain as u32, position);
+                    positions[node as usize] = ChainPosition { chain: chain as u32, position };
                     position += 1;
                 }
             }
@@ -94,12 +95,10 @@ impl Closure {
     pub fn reaches(&self, from: u32, to: u32) -> bool {
         match self {
             Closure::Chains { width, rows, positions } => {
-                let (chain, position) = positions[from as usize];
+                let ChainPosition { chain, position } = positions[from as usize];
                 position < rows[to as usize * width + chain as usize]
             }
-            Closure::Bits { words, rows } => {
-                rows[to as usize * words + from as usize / 64] >> (from % 64) & 1 == 1
-            }
+            Closure::Bits { words, rows } => BitSet { words: &rows[to as usize * words..] }.contains(from),
         }
     }
 }

@@ -7,13 +7,16 @@
 //!
 //! An ambiguous read gets variables only once a candidate order violates it.
 
+use super::ambiguous_reads::ReadCandidates;
+use super::certificate;
 use super::dynamic_order::DynamicOrder;
 use super::encoding::{Polygraph, StrongLevel, WriteOrder};
-use super::lazy_clauses::SourceVariable;
 use super::prune::Precedence;
-use crate::history::isolation::cdcl::CdclSolver;
+use super::reachability::Closure;
+use crate::history::isolation::cdcl::{CdclSolver, literal_of, variable_of};
 use crate::history::isolation::weak::BaseOrder;
 use crate::util::budget::{Budget, StopReason};
+use crate::util::digraph::Digraph;
 use crate::util::hashing::FastMap;
 
 pub enum SolverResult {
@@ -27,7 +30,7 @@ pub enum SolverResult {
 
 /// The meaning of a solver variable.
 #[derive(Clone, Copy)]
-pub enum Variable {
+enum Variable {
     /// Whether two writers of a key are in this order.
     Writers(WriteOrder),
     /// Whether the first event precedes the second.
@@ -37,17 +40,17 @@ pub enum Variable {
     Source(u32, u32),
 }
 
-pub struct PolygraphSolver<'a, 'b> {
-    pub polygraph: &'a Polygraph<'b>,
-    pub base: BaseOrder,
-    pub precedence: &'a Precedence,
+struct PolygraphSolver<'a, 'b> {
+    polygraph: &'a Polygraph<'b>,
+    base: BaseOrder,
+    precedence: &'a Precedence,
     variables: Vec<Variable>,
     /// The variable of each event pair, keyed with the smaller event first.
-    pub event_variables: FastMap<(u32, u32), u32>,
+    event_variables: FastMap<(u32, u32), u32>,
     /// The candidate writers, with their variables, of each ambiguous read that an order has violated.
-    pub sources: FastMap<u32, Vec<SourceVariable>>,
-    pub sat: CdclSolver,
-    pub order: DynamicOrder,
+    sources: FastMap<u32, Vec<SourceVariable>>,
+    sat: CdclSolver,
+    order: DynamicOrder,
     /// The number of trail literals whose edges are in `order`.
     applied_count: usize,
     /// Per applied literal: the number of added edges before it.
@@ -78,7 +81,9 @@ pub fn solve(
         edge_counts: Vec::with_capacity(pairs.len()),
         conflicts: 0,
     };
-    pairs.iter().for_each(|&pair| _ = solver.add_variable(Variable::Writers(pair)));
+    for &pair in pairs {
+        solver.add_variable(Variable::Writers(pair));
+    }
     match solver.run(budget) {
         Ok(true) => SolverResult::Holds { order: solver.order.nodes() },
         Ok(false) => {
@@ -132,7 +137,7 @@ impl PolygraphSolver<'_, '_> {
         }
     }
 
-    pub fn add_variable(&mut self, variable: Variable) -> u32 {
+    fn add_variable(&mut self, variable: Variable) -> u32 {
         let (from, to) = self.primary_edge(variable);
         self.variables.push(variable);
         self.sat.new_variable(self.order.position(from).max(self.order.position(to)))
@@ -161,7 +166,7 @@ impl PolygraphSolver<'_, '_> {
             Variable::Source(read, writer) => is_before && self.latest_source(read) == Some(writer),
             _ => is_before,
         };
-        2 * variable + u32::from(!is_true)
+        literal_of(variable, is_true)
     }
 
     /// Removes the edges of literals that are no longer on the trail.
@@ -192,7 +197,7 @@ impl PolygraphSolver<'_, '_> {
     }
 
     fn insert_edges(&mut self, literal: u32) -> Result<(), Vec<u32>> {
-        let variable = self.variables[literal as usize / 2];
+        let variable = self.variables[variable_of(literal)];
         let is_true = literal & 1 == 0;
         let write_order = match variable {
             Variable::Writers(pair) if is_true => pair,
@@ -229,7 +234,9 @@ pub fn blocking_clause(mut literals: Vec<u32>) -> Vec<u32> {
     literals
 }
 
-/// The Luby restart sequence (Luby, Sinclair and Zuckerman 1993).
+/// The Luby restart sequence (Luby, Sinclair and Zuckerman 1993): 1, 1, 2, 1, 1, 2, 4, ...
+///
+/// `v` is the current term. It doubles until it equals the lowest set bit of the round number `u`.
 #[derive(Default)]
 struct Luby {
     u: u64,
@@ -247,5 +254,182 @@ impl Luby {
             self.v *= 2;
         }
         CONFLICTS_PER_UNIT * self.v
+    }
+}
+
+/// New clauses; empty if the order is valid.
+type LazyClauses = Vec<Vec<u32>>;
+
+/// A candidate writer of an ambiguous read, and the variable that selects it.
+type SourceVariable = (u32, u32);
+
+/// Lazy clause generation: refutes a complete assignment whose event order still violates the level.
+///
+/// Most of these constraints are never violated, so their clauses and variables are created on demand.
+impl PolygraphSolver<'_, '_> {
+    /// Returns clauses for the ambiguous reads that get a wrong value when the order is replayed.
+    fn refute_wrong_reads(&mut self, budget: &Budget) -> Result<LazyClauses, StopReason> {
+        let polygraph = self.polygraph;
+        let mut clauses = Vec::new();
+        for read_index in certificate::replay(polygraph, &self.order.nodes()).unwrap_or_default() {
+            budget.check()?;
+            let read = &polygraph.facts.ambiguous_reads[read_index as usize];
+            let start = polygraph.start(read.reader);
+            let is_visible =
+                |search: &Self, writer: u32| search.commit_position(writer) < search.order.position(start);
+            let Some((writer, variable)) = self.select_source(read_index, is_visible, &mut clauses) else {
+                continue;
+            };
+            for other in self.intervening_writers(read_index, writer, is_visible) {
+                let pair = WriteOrder { key: read.key, earlier: other, later: writer };
+                let (commit, later) = polygraph.ww_edge(pair);
+                let mut clause = vec![literal_of(variable, false)];
+                clause.extend(self.precedence_literal(commit, later));
+                clause.extend(self.precedence_literal(start, commit));
+                clauses.push(clause);
+            }
+        }
+        Ok(clauses)
+    }
+
+    /// Returns clauses for the reads that miss a newer visible version, under parallel snapshot isolation.
+    fn refute_stale_reads(&mut self, budget: &Budget) -> Result<LazyClauses, StopReason> {
+        const MAX_CLAUSES: usize = 2000;
+        let polygraph = self.polygraph;
+        let graph = Digraph::new(polygraph.node_count, &self.order.edges());
+        let reach = Closure::new(polygraph, self.base, &graph, &self.order.nodes(), budget)?;
+        let mut clauses = Vec::new();
+        for read in &polygraph.facts.reads {
+            budget.check()?;
+            let (older, reader) = (read.writer, read.reader);
+            for &newer in &polygraph.writers[read.key as usize] {
+                let is_other_writer = newer != older && newer != reader && newer != 0;
+                if is_other_writer
+                    && reach.reaches(newer, reader)
+                    && (older == 0 || reach.reaches(older, newer))
+                {
+                    clauses.push(self.stale_read_clause(older, newer, reader));
+                }
+            }
+            if clauses.len() > MAX_CLAUSES {
+                return Ok(clauses);
+            }
+        }
+        for (read, read_index) in polygraph.facts.ambiguous_reads.iter().zip(0u32..) {
+            budget.check()?;
+            let is_visible =
+                |_: &Self, writer: u32| writer != read.reader && reach.reaches(writer, read.reader);
+            let writers = polygraph.writers[read.key as usize].iter().copied();
+            let last = writers
+                .filter(|&writer| is_visible(self, writer))
+                .max_by_key(|&writer| self.commit_position(writer));
+            if polygraph.facts.candidate_writers[read.value as usize]
+                .binary_search(&last.unwrap_or(0))
+                .is_ok()
+            {
+                continue;
+            }
+            let Some((older, variable)) = self.select_source(read_index, is_visible, &mut clauses) else {
+                continue;
+            };
+            for newer in self.intervening_writers(read_index, older, is_visible) {
+                let mut clause = self.stale_read_clause(older, newer, read.reader);
+                clause.push(literal_of(variable, false));
+                clauses.push(clause);
+            }
+        }
+        Ok(clauses)
+    }
+
+    /// Returns the clause that forbids the current paths from `older` to `newer` and from `newer` to
+    /// `reader`.
+    fn stale_read_clause(&mut self, older: u32, newer: u32, reader: u32) -> Vec<u32> {
+        let mut path = self.order.find_path_literals(newer, reader).unwrap_or_default();
+        if older != 0 {
+            path.extend(self.order.find_path_literals(older, newer).unwrap_or_default());
+        }
+        blocking_clause(path)
+    }
+
+    fn commit_position(&self, writer: u32) -> u32 {
+        self.order.position(self.polygraph.commit(writer))
+    }
+
+    /// Returns the latest candidate writer of a read that is either selected, or unassigned and visible.
+    ///
+    /// The first call for a read creates its variables and the clause that one of them is true.
+    fn select_source(
+        &mut self,
+        read_index: u32,
+        is_visible: impl Fn(&Self, u32) -> bool,
+        clauses: &mut LazyClauses,
+    ) -> Option<SourceVariable> {
+        let polygraph = self.polygraph;
+        if !self.sources.contains_key(&read_index) {
+            let read = &polygraph.facts.ambiguous_reads[read_index as usize];
+            let candidates =
+                ReadCandidates::new(polygraph, self.precedence, Some(&self.precedence.reach), read);
+            let writers: Vec<u32> = candidates.sources().collect();
+            let source = |writer| (writer, self.add_variable(Variable::Source(read_index, writer)));
+            let sources: Vec<SourceVariable> = writers.into_iter().map(source).collect();
+            clauses.push(sources.iter().map(|&(_, variable)| literal_of(variable, true)).collect());
+            self.sources.insert(read_index, sources);
+        }
+        let is_chosen = |&&(writer, variable): &&SourceVariable| {
+            let is_unassigned = !self.sat.is_assigned(variable);
+            if is_unassigned {
+                is_visible(self, writer)
+            } else {
+                self.sat.is_true(literal_of(variable, true))
+            }
+        };
+        self.sources[&read_index]
+            .iter()
+            .filter(is_chosen)
+            .max_by_key(|&&(writer, _)| self.commit_position(writer))
+            .copied()
+    }
+
+    /// Returns the visible writers after `writer` that wrote a value other than the one read.
+    fn intervening_writers(
+        &self,
+        read_index: u32,
+        writer: u32,
+        is_visible: impl Fn(&Self, u32) -> bool,
+    ) -> Vec<u32> {
+        let read = &self.polygraph.facts.ambiguous_reads[read_index as usize];
+        let value_writers = &self.polygraph.facts.candidate_writers[read.value as usize];
+        let intervenes = |&other: &u32| {
+            let is_excluded =
+                other == 0 || other == read.reader || value_writers.binary_search(&other).is_ok();
+            !is_excluded
+                && self.commit_position(other) > self.commit_position(writer)
+                && is_visible(self, other)
+        };
+        self.polygraph.writers[read.key as usize].iter().copied().filter(intervenes).collect()
+    }
+
+    /// Returns the last candidate writer that precedes an ambiguous read in the current order.
+    fn latest_source(&self, read_index: u32) -> Option<u32> {
+        let reader = self.polygraph.facts.ambiguous_reads[read_index as usize].reader;
+        let limit = self.order.position(self.polygraph.start(reader));
+        let writers = self.sources.get(&read_index)?.iter().map(|&(writer, _)| writer);
+        writers
+            .filter(|&writer| self.commit_position(writer) < limit)
+            .max_by_key(|&writer| self.commit_position(writer))
+    }
+
+    /// Returns the literal for "`from` precedes `to`", or `None` if the known edges rule that out.
+    fn precedence_literal(&mut self, from: u32, to: u32) -> Option<u32> {
+        if self.precedence.reach.reaches(to, from) {
+            return None;
+        }
+        let pair = (from.min(to), from.max(to));
+        let variable = match self.event_variables.get(&pair) {
+            Some(&variable) => variable,
+            None => self.add_variable(Variable::Events(pair.0, pair.1)),
+        };
+        self.event_variables.insert(pair, variable);
+        Some(literal_of(variable, from <= to))
     }
 }

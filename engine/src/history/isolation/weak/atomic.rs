@@ -1,9 +1,18 @@
 //! Read atomic: a transaction sees all or none of another's writes (Bailis et al., SIGMOD 2014).
 
-use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys, by_reader};
+use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys};
 use crate::history::isolation::facts::Read;
 
 const NONE: u32 = u32::MAX;
+
+/// A transaction's first read of a key. One table serves all readers in turn, so an entry counts only if it
+/// names the current reader.
+#[derive(Clone, Copy)]
+struct FirstRead {
+    reader: u32,
+    /// The index among the reader's reads.
+    index: u32,
+}
 
 /// Emits t2 -> t1 for each read of a key from t1 and each other writer t2 of that key that the reader read
 /// from or follows in the base order. The reads-from part takes O(n^1.5).
@@ -14,13 +23,13 @@ pub fn saturate(
     budget: &Budget,
     sink: &mut impl EdgeSink,
 ) -> Result<(), StopReason> {
-    let mut first_reads = vec![(NONE, NONE); facts.writers.len()];
+    let mut first_reads = vec![FirstRead { reader: NONE, index: NONE }; facts.writers.len()];
     let mut last_readers = vec![NONE; facts.count];
-    for reads in by_reader(facts) {
+    for reads in facts.reads_by_reader() {
         budget.check()?;
         let reader = reads[0].reader;
         for index in (0..reads.len() as u32).rev() {
-            first_reads[reads[index as usize].key as usize] = (reader, index);
+            first_reads[reads[index as usize].key as usize] = FirstRead { reader, index };
         }
         for read in reads {
             if read.writer != 0 && last_readers[read.writer as usize] != reader {
@@ -42,7 +51,7 @@ pub fn saturate(
 fn emit_for_visible_writer(
     reads: &[Read],
     other: u32,
-    first_reads: &[(u32, u32)],
+    first_reads: &[FirstRead],
     written_keys: &WrittenKeys,
     sink: &mut impl EdgeSink,
 ) {
@@ -54,9 +63,9 @@ fn emit_for_visible_writer(
         }
     };
     if keys.len() < reads.len() {
-        for &key in keys.iter().filter(|&&key| first_reads[key as usize].0 == reader) {
+        for &key in keys.iter().filter(|&&key| first_reads[key as usize].reader == reader) {
             // The key may be read again from another writer, which needs an edge too.
-            let start = first_reads[key as usize].1 as usize;
+            let start = first_reads[key as usize].index as usize;
             reads[start..].iter().filter(|read| read.key == key).for_each(&mut emit_edge);
         }
     } else {
@@ -72,18 +81,12 @@ fn emit_for_sessions(
     budget: &Budget,
     sink: &mut impl EdgeSink,
 ) -> Result<(), StopReason> {
-    let mut read_offsets = vec![0usize; facts.count + 1];
-    for read in &facts.reads {
-        read_offsets[read.reader as usize + 1] += 1;
-    }
-    for index in 0..facts.count {
-        read_offsets[index + 1] += read_offsets[index];
-    }
+    let read_offsets = facts.read_offsets();
     let mut last_writers = vec![(NONE, 0u32); facts.writers.len()];
     for (session, session_id) in facts.sessions.iter().zip(0u32..) {
         for &txn in session {
             budget.check()?;
-            for read in &facts.reads[read_offsets[txn as usize]..read_offsets[txn as usize + 1]] {
+            for read in &facts.reads[read_offsets.range(txn)] {
                 let (writer_session, other) = last_writers[read.key as usize];
                 if writer_session == session_id && other != read.writer {
                     sink.add_edge(other, read.writer, EdgeReason::Overwritten { reader: txn, key: read.key });

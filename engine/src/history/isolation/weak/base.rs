@@ -51,7 +51,7 @@ fn emit_real_time_edges(facts: &Facts, sink: &mut impl EdgeSink) -> usize {
     let mut end = 0;
     for (invocation, txn) in invoked {
         let start = end;
-        while end < returned.len() && returned[end].0 < invocation {
+        while returned.get(end).is_some_and(|&(completion, _)| completion < invocation) {
             end += 1;
         }
         if end > start {

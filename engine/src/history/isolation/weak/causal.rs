@@ -3,7 +3,7 @@
 use super::base::emit_base_edges;
 use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason};
 use crate::history::isolation::facts::Read;
-use crate::history::isolation::vector_clocks::{NO_CHAIN, compute_vector_clocks};
+use crate::history::isolation::vector_clocks::{ChainPosition, compute_vector_clocks};
 use crate::util::digraph::Digraph;
 
 /// Emits t2 -> t1 for each read of a key from t1 and each other writer t2 of that key that causally precedes
@@ -18,7 +18,8 @@ pub fn saturate(
     let Some(clocks) = CausalClocks::new(facts, base, budget)? else { return Ok(()) };
     let scan_limit = 2 * clocks.width.max(8);
     let mut writers_by_key: Vec<Option<WritersBySession>> = vec![None; facts.writers.len()];
-    let mut last_emitted = vec![(u32::MAX, 0u32); clocks.width];
+    // Per session: the last read for which one of its writers got an edge.
+    let mut last_emitted = vec![u32::MAX; clocks.width];
     for (read, read_index) in facts.reads.iter().zip(0u32..) {
         budget.check()?;
         let writers = &facts.writers[read.key as usize];
@@ -49,8 +50,8 @@ pub fn build_causal_graph(facts: &Facts, base: BaseOrder) -> Digraph {
 struct CausalClocks {
     width: usize,
     rows: Vec<u32>,
-    /// Per transaction: (session, zero-based position in it).
-    positions: Vec<(u32, u32)>,
+    /// Per transaction. Each session is a chain.
+    positions: Vec<ChainPosition>,
 }
 
 impl CausalClocks {
@@ -58,10 +59,10 @@ impl CausalClocks {
         let graph = build_causal_graph(facts, base);
         let Some(order) = graph.topological_order() else { return Ok(None) };
         let width = facts.sessions.len();
-        let mut positions = vec![(NO_CHAIN, 0); facts.count];
+        let mut positions = vec![ChainPosition::NONE; facts.count];
         for (session, session_id) in facts.sessions.iter().zip(0u32..) {
             for (&txn, position) in session.iter().zip(0u32..) {
-                positions[txn as usize] = (session_id, position);
+                positions[txn as usize] = ChainPosition { chain: session_id, position };
             }
         }
         let rows = compute_vector_clocks(&graph, &order, width, &positions, budget)?;
@@ -78,19 +79,19 @@ impl CausalClocks {
         read: &Read,
         writers: &[u32],
         read_index: u32,
-        last_emitted: &mut [(u32, u32)],
+        last_emitted: &mut [u32],
         sink: &mut impl EdgeSink,
     ) {
         let (reader_clock, writer_clock) = (self.row(read.reader), self.row(read.writer));
         for &other in writers.iter().rev() {
-            let (session, position) = self.positions[other as usize];
-            let session = session as usize;
+            let ChainPosition { chain, position } = self.positions[other as usize];
+            let session = chain as usize;
             if position < reader_clock[session]
                 && position >= writer_clock[session]
                 && other != read.reader
-                && last_emitted[session].0 != read_index
+                && last_emitted[session] != read_index
             {
-                last_emitted[session] = (read_index, other);
+                last_emitted[session] = read_index;
                 sink.add_edge(
                     other,
                     read.writer,
@@ -104,8 +105,8 @@ impl CausalClocks {
         let mut sorted: Vec<u32> = writers.to_vec();
         sorted.sort_unstable_by_key(|&writer| self.positions[writer as usize]);
         sorted
-            .chunk_by(|&a, &b| self.positions[a as usize].0 == self.positions[b as usize].0)
-            .map(|group| (self.positions[group[0] as usize].0, group.to_vec()))
+            .chunk_by(|&a, &b| self.positions[a as usize].chain == self.positions[b as usize].chain)
+            .map(|group| (self.positions[group[0] as usize].chain, group.to_vec()))
             .collect()
     }
 
@@ -116,9 +117,9 @@ impl CausalClocks {
             if until <= from {
                 continue;
             }
-            let end = writers.partition_point(|&writer| self.positions[writer as usize].1 < until);
+            let end = writers.partition_point(|&writer| self.positions[writer as usize].position < until);
             let latest = writers[..end].iter().rev().find(|&&writer| writer != read.reader);
-            if let Some(&other) = latest.filter(|&&other| self.positions[other as usize].1 >= from) {
+            if let Some(&other) = latest.filter(|&&other| self.positions[other as usize].position >= from) {
                 sink.add_edge(
                     other,
                     read.writer,

@@ -11,18 +11,16 @@ mod base;
 mod causal;
 mod monotonic;
 mod witness;
-mod written_keys;
 
 pub use base::BaseOrder;
 pub use witness::CommitEdge;
 
-use super::facts::Facts;
+use super::facts::{Facts, VersionEdge, WrittenKeys};
 use super::subset::restrict;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
 use crate::util::minimization::minimize_by_chunks;
 pub use base::emit_base_edges;
-use written_keys::WrittenKeys;
 
 /// A weak isolation level. Each variant states which transactions must be visible to a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,7 +102,7 @@ pub fn find_disjoint_cycles(
 ) -> Result<Vec<Vec<CommitEdge>>, StopReason> {
     let (node_count, edges) = collect_edges(facts, level, base, budget)?;
     let mut cycles: Vec<Vec<u32>> =
-        edges.iter().filter(|edge| edge.1 == 0).map(|&(before, _)| vec![before, 0]).collect();
+        edges.iter().filter(|&&(_, after)| after == 0).map(|&(before, _)| vec![before, 0]).collect();
     if cycles.is_empty() {
         cycles = Digraph::new(node_count, &edges).find_disjoint_cycles();
     }
@@ -143,7 +141,7 @@ fn find_cycle(
     budget: &Budget,
 ) -> Result<Option<Vec<u32>>, StopReason> {
     let (node_count, edges) = collect_edges(facts, level, base, budget)?;
-    Ok(match edges.iter().find(|edge| edge.1 == 0) {
+    Ok(match edges.iter().find(|&&(_, after)| after == 0) {
         Some(&(before, _)) => Some(vec![before, 0]),
         None => Digraph::new(node_count, &edges).find_short_cycle(),
     })
@@ -184,7 +182,7 @@ fn emit_edges(
     for read in facts.reads.iter().filter(|read| read.writer != 0) {
         sink.add_edge(read.writer, read.reader, EdgeReason::ReadsFrom { key: read.key });
     }
-    for &(key, earlier, later) in facts.version_order.iter().filter(|edge| edge.1 != 0) {
+    for &VersionEdge { key, earlier, later } in facts.version_order.iter().filter(|edge| edge.earlier != 0) {
         sink.add_edge(earlier, later, EdgeReason::VersionOrder { key });
     }
     match level {
@@ -194,9 +192,4 @@ fn emit_edges(
         WeakLevel::Causal => causal::saturate(facts, base.with_sessions(), budget, sink)?,
     }
     Ok(node_count)
-}
-
-/// Groups the reads by reader.
-fn by_reader(facts: &Facts) -> impl Iterator<Item = &[super::facts::Read]> {
-    facts.reads.chunk_by(|a, b| a.reader == b.reader)
 }

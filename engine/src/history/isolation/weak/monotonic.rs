@@ -1,7 +1,7 @@
 //! Monotonic atomic view: after a transaction reads from another, it sees all of that one's writes (Bailis et
 //! al., VLDB 2014).
 
-use super::{Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys, by_reader};
+use super::{Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys};
 use crate::history::isolation::facts::Read;
 
 const NONE: u32 = u32::MAX;
@@ -19,7 +19,7 @@ pub fn saturate(
 ) -> Result<(), StopReason> {
     let mut next_reads = NextReads { indices: vec![NONE; facts.writers.len()], keys: Vec::new() };
     let mut first_reads = vec![(NONE, 0u32); facts.count];
-    for reads in by_reader(facts) {
+    for reads in facts.reads_by_reader() {
         budget.check()?;
         let reader = reads[0].reader;
         for index in (0..reads.len() as u32).rev() {

@@ -4,23 +4,30 @@
 //! before the first that contains it. Scheduling the reads from smallest to largest, each as early as
 //! possible, leaves the most room for the rest, so this greedy pass finds a linearization if one exists.
 
-use super::compounds::Compounds;
-use crate::history::linearizability::history::{CodeIds, OPEN, Operation, Response, Role};
+use crate::history::linearizability::history::{CodeIds, Event, OPEN, Operation, Response, Role};
 use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
+use crate::history::reading::{COMPOUND_BASE, NIL};
 
 const NONE: u32 = u32::MAX;
 
 /// The constraints on when an element was added.
 #[derive(Clone, Copy)]
 struct Element {
-    /// (position, operation) of the first invocation of an add that can have inserted it.
-    earliest: (u32, u32),
-    /// (position, operation) of the first completion of an add.
-    latest: (u32, u32),
+    /// The first invocation of an add that can have inserted it.
+    earliest: Event,
+    /// The first completion of an add.
+    latest: Event,
     /// The add that returned true.
     inserter: u32,
     /// The index of the first read that contains it, or `NONE`.
     first_read: u32,
+}
+
+/// A read of the whole set.
+struct SetRead {
+    op_index: u32,
+    /// The ids of the elements, sorted.
+    contents: Vec<u32>,
 }
 
 /// Checks a history of adds and whole-set reads, in O(n log n) for n operations and read elements.
@@ -41,10 +48,10 @@ struct GrowOnlySetChecker<'a> {
     operations: &'a [Operation],
     element_ids: CodeIds,
     elements: Vec<Element>,
-    /// Each read with its elements, smallest first.
-    reads: Vec<(u32, Vec<u32>)>,
+    /// Smallest first.
+    reads: Vec<SetRead>,
     /// The gap up to which operations are linearized, and the operation that forced it that far.
-    frontier: (u32, u32),
+    frontier: Event,
 }
 
 impl<'a> GrowOnlySetChecker<'a> {
@@ -54,7 +61,7 @@ impl<'a> GrowOnlySetChecker<'a> {
             element_ids: CodeIds::default(),
             elements: Vec::new(),
             reads: Vec::new(),
-            frontier: (0, NONE),
+            frontier: Event::new(0, NONE),
         };
         for (op_index, operation) in
             (0_u32..).zip(operations).filter(|(_, operation)| operation.role == Role::Put)
@@ -64,10 +71,10 @@ impl<'a> GrowOnlySetChecker<'a> {
         for (op_index, operation) in (0_u32..).zip(operations) {
             if operation.role == Role::Scan && !operation.is_pending() {
                 let contents = checker.decode_read(op_index, operation, compounds)?;
-                checker.reads.push((op_index, contents));
+                checker.reads.push(SetRead { op_index, contents });
             }
         }
-        checker.reads.sort_by_key(|(_, contents)| contents.len());
+        checker.reads.sort_by_key(|read| read.contents.len());
         Ok(checker)
     }
 
@@ -80,24 +87,24 @@ impl<'a> GrowOnlySetChecker<'a> {
         let element_id = self.element_ids.intern(operation.value);
         if element_id == self.elements.len() {
             self.elements.push(Element {
-                earliest: (OPEN, NONE),
-                latest: (OPEN, NONE),
+                earliest: Event::new(OPEN, NONE),
+                latest: Event::new(OPEN, NONE),
                 inserter: NONE,
                 first_read: NONE,
             });
         }
         let element = &mut self.elements[element_id];
         if !operation.is_pending() {
-            element.latest = element.latest.min((operation.returned, op_index));
+            element.latest = element.latest.min(Event::new(operation.returned, op_index));
         }
         if operation.response == Response::True {
             let other = std::mem::replace(&mut element.inserter, op_index);
             if other != NONE {
                 return Err(self.violation(Rule::Present, &[op_index, other]));
             }
-            element.earliest = (operation.invoked, op_index);
+            element.earliest = Event::new(operation.invoked, op_index);
         } else if operation.response != Response::False && element.inserter == NONE {
-            element.earliest = element.earliest.min((operation.invoked, op_index));
+            element.earliest = element.earliest.min(Event::new(operation.invoked, op_index));
         }
         Ok(())
     }
@@ -128,15 +135,17 @@ impl<'a> GrowOnlySetChecker<'a> {
 
     fn linearize(&mut self) -> Result<(), Verdict> {
         let reads = std::mem::take(&mut self.reads);
-        let mut previous: Option<&(u32, Vec<u32>)> = None;
-        // For the current run of equal reads: the earliest point at which they may go, and the latest one
-        // used.
-        let mut group = (self.frontier, self.frontier);
+        let mut previous: Option<&SetRead> = None;
+        // Reads with equal contents form a group, within which any order is valid. No read of the current
+        // group may go before `group_start`, and the latest one so far is at `group_end`.
+        let mut group_start = self.frontier;
+        let mut group_end = self.frontier;
         for (read_index, read) in (0_u32..).zip(&reads) {
-            let (op_index, contents) = read;
-            if previous.is_none_or(|(_, smaller)| smaller.len() < contents.len()) {
-                self.frontier = group.1;
-                group.0 = self.frontier;
+            let SetRead { op_index, contents } = read;
+            let previous_op = previous.map_or(NONE, |read| read.op_index);
+            if previous.is_none_or(|previous| previous.contents.len() < contents.len()) {
+                self.frontier = group_end;
+                group_start = self.frontier;
                 let common_count = contents
                     .iter()
                     .filter(|&&element_id| self.elements[element_id as usize].first_read != NONE)
@@ -144,31 +153,32 @@ impl<'a> GrowOnlySetChecker<'a> {
                 self.check_inclusion(previous, read, common_count)?;
                 for &element_id in contents {
                     if self.elements[element_id as usize].first_read == NONE {
-                        group.0 = group
-                            .0
-                            .max(self.linearize_add(element_id, previous.map_or(NONE, |(read, _)| *read))?);
+                        group_start = group_start.max(self.linearize_add(element_id, previous_op)?);
                         self.elements[element_id as usize].first_read = read_index;
                     }
                 }
-                group.1 = group.0;
+                group_end = group_start;
             } else {
-                let common_count =
-                    if previous.is_some_and(|(_, same)| same == contents) { contents.len() } else { 0 };
+                let common_count = if previous.is_some_and(|previous| &previous.contents == contents) {
+                    contents.len()
+                } else {
+                    0
+                };
                 self.check_inclusion(previous, read, common_count)?;
             }
             let operation = &self.operations[*op_index as usize];
-            let point = group.0.max((operation.invoked, *op_index));
-            if point.0 >= operation.returned {
-                return Err(self.violation(Rule::ReadTooEarly, &[*op_index, point.1]));
+            let point = group_start.max(Event::new(operation.invoked, *op_index));
+            if point.position >= operation.returned {
+                return Err(self.violation(Rule::ReadTooEarly, &[*op_index, point.op_index]));
             }
-            group.1 = group.1.max(point);
+            group_end = group_end.max(point);
             previous = Some(read);
         }
-        self.frontier = group.1;
-        let last = previous.map_or(NONE, |(op_index, _)| *op_index);
+        self.frontier = group_end;
+        let last = previous.map_or(NONE, |read| read.op_index);
         for element_id in 0..self.elements.len() as u32 {
             let element = &self.elements[element_id as usize];
-            if element.first_read == NONE && element.latest.1 != NONE {
+            if element.first_read == NONE && element.latest.op_index != NONE {
                 self.linearize_add(element_id, last)?;
             }
         }
@@ -178,25 +188,44 @@ impl<'a> GrowOnlySetChecker<'a> {
     /// Checks that a read contains all elements of the previous one.
     fn check_inclusion(
         &self,
-        previous: Option<&(u32, Vec<u32>)>,
-        read: &(u32, Vec<u32>),
+        previous: Option<&SetRead>,
+        read: &SetRead,
         common_count: usize,
     ) -> Result<(), Verdict> {
         match previous {
-            Some((op_index, smaller)) if common_count < smaller.len() => {
-                Err(self.violation(Rule::Incomparable, &[*op_index, read.0]))
+            Some(previous) if common_count < previous.contents.len() => {
+                Err(self.violation(Rule::Incomparable, &[previous.op_index, read.op_index]))
             }
             _ => Ok(()),
         }
     }
 
     /// Returns the earliest linearization point for adding an element, after the last read that lacks it.
-    fn linearize_add(&self, element_id: u32, lacking_read: u32) -> Result<(u32, u32), Verdict> {
+    fn linearize_add(&self, element_id: u32, lacking_read: u32) -> Result<Event, Verdict> {
         let Element { earliest, latest, .. } = self.elements[element_id as usize];
         let point = self.frontier.max(earliest);
-        if point.0 < latest.0 && earliest.1 != NONE {
+        if point.position < latest.position && earliest.op_index != NONE {
             return Ok(point);
         }
-        Err(self.violation(Rule::MissingElement, &[latest.1, lacking_read, self.frontier.1]))
+        Err(self.violation(Rule::MissingElement, &[latest.op_index, lacking_read, self.frontier.op_index]))
+    }
+}
+
+/// Compound value i consists of `items[offsets[i]..offsets[i + 1]]`.
+#[derive(Clone, Copy)]
+pub struct Compounds<'a> {
+    pub items: &'a [i64],
+    pub offsets: &'a [i64],
+}
+
+impl<'a> Compounds<'a> {
+    /// Returns the item codes of a list or set, no items for nil, and `None` for any other code.
+    pub fn items(&self, code: i64) -> Option<&'a [i64]> {
+        if code == NIL {
+            return Some(&[]);
+        }
+        let index = usize::try_from(code.checked_sub(COMPOUND_BASE)?).ok()?;
+        let (from, to) = (*self.offsets.get(index)?, *self.offsets.get(index + 1)?);
+        self.items.get(usize::try_from(from).ok()?..usize::try_from(to).ok()?)
     }
 }

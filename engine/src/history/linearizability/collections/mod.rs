@@ -9,11 +9,8 @@
 //! from the end of its put's window to the start of its take's window.
 
 mod bag;
-mod compounds;
 mod coverage;
-mod gaps;
 mod grow_only_sets;
-mod heads;
 mod priority_queue;
 mod queue;
 mod sets_and_locks;
@@ -23,7 +20,7 @@ mod values;
 
 use super::history::{Operation, Role};
 use super::verdict::{Unsupported, Verdict};
-pub use compounds::Compounds;
+pub use grow_only_sets::Compounds;
 pub use sets_and_locks::check_lock;
 use values::{PendingTakes, Values};
 

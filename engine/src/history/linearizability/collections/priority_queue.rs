@@ -5,7 +5,7 @@
 //! its take's window. If the take has to move past the presence of higher values, it moves only across gaps
 //! that those values already cover, so nothing changes for lower priorities.
 
-use super::gaps::Gaps;
+use super::bag::Gaps;
 use super::values::{Value, Values, Window};
 use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
 use crate::history::reading::COMPOUND_BASE;
@@ -26,12 +26,10 @@ pub fn check(values: &Values, least_first: bool) -> Verdict {
     };
     for &(_, value_id) in &order {
         let value = &entries[value_id as usize];
-        let reads = &values.reads
-            [read_offsets[value_id as usize] as usize..read_offsets[value_id as usize + 1] as usize];
-        let blocked = reads.iter().find(|read| !has_free_gap(read.2, &mut gaps)).map(|read| (read.1, read.2));
+        let reads = &values.reads[read_offsets.range(value_id)];
         let take = (value.take, value.take_window);
-        let blocked = blocked.or_else(|| (!has_free_gap(value.take_window, &mut gaps)).then_some(take));
-        if let Some((op_index, window)) = blocked {
+        let mut observers = reads.iter().map(|read| (read.op_index, read.window)).chain([take]);
+        if let Some((op_index, window)) = observers.find(|&(_, window)| !has_free_gap(window, &mut gaps)) {
             let is_higher =
                 |other: &&Value| other.has_presence_interval() && (other.code < value.code) == least_first;
             let range = window.gaps(values.end);

@@ -10,23 +10,33 @@ pub struct StabbingTree {
     leaf_count: usize,
 }
 
+#[derive(Clone, Copy)]
+struct Interval {
+    group: u32,
+    first: u32,
+    last: u32,
+    id: u32,
+}
+
 impl StabbingTree {
     /// Takes closed intervals as (group, (first, last)) and numbers them from 0.
-    pub fn new(windows: impl Iterator<Item = (u32, (u32, u32))>) -> StabbingTree {
-        let mut sorted: Vec<(u32, u32, u32, u32)> =
-            windows.zip(0_u32..).map(|((group, (first, last)), id)| (group, first, last, id)).collect();
-        sorted.sort_unstable_by_key(|&(group, first, ..)| (group, first));
+    pub fn new(intervals: impl Iterator<Item = (u32, (u32, u32))>) -> StabbingTree {
+        let mut sorted: Vec<Interval> = intervals
+            .zip(0_u32..)
+            .map(|((group, (first, last)), id)| Interval { group, first, last, id })
+            .collect();
+        sorted.sort_unstable_by_key(|interval| (interval.group, interval.first));
         let leaf_count = sorted.len().next_power_of_two();
         let mut max_ends = vec![0; 2 * leaf_count];
-        for (leaf, window) in max_ends[leaf_count..].iter_mut().zip(&sorted) {
-            *leaf = window.2 + 1;
+        for (leaf, interval) in max_ends[leaf_count..].iter_mut().zip(&sorted) {
+            *leaf = interval.last + 1;
         }
         for node in (1..leaf_count).rev() {
             max_ends[node] = max_ends[2 * node].max(max_ends[2 * node + 1]);
         }
         StabbingTree {
-            starts: sorted.iter().map(|window| (window.0, window.1)).collect(),
-            ids: sorted.iter().map(|window| window.3).collect(),
+            starts: sorted.iter().map(|interval| (interval.group, interval.first)).collect(),
+            ids: sorted.iter().map(|interval| interval.id).collect(),
             max_ends,
             leaf_count,
         }

@@ -69,10 +69,8 @@ impl<'a> StackChecker<'a> {
         let offsets = values.read_offsets();
         let mut read_values = Vec::new();
         for (index, &value_id) in (0_u32..).zip(&present) {
-            for read in
-                &values.reads[offsets[value_id as usize] as usize..offsets[value_id as usize + 1] as usize]
-            {
-                windows.push(segments.window_range(read.2));
+            for read in &values.reads[offsets.range(value_id)] {
+                windows.push(segments.window_range(read.window));
                 unplaced_counts[index as usize] += 1;
                 read_values.push(index);
             }

@@ -1,8 +1,9 @@
 //! Groups a collection's operations by value, and derives the window of each operation.
 
-use crate::history::linearizability::history::{CodeIds, OPEN, Operation, Role};
+use crate::history::linearizability::history::{CodeIds, Event, OPEN, Operation, Role};
 use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
 use crate::history::reading::NIL;
+use crate::util::csr::RowOffsets;
 
 /// No operation.
 pub const NONE: u32 = u32::MAX;
@@ -46,25 +47,40 @@ pub struct Value {
     pub put_window: Window,
     /// The empty window at `Values::end` if the value was not taken.
     pub take_window: Window,
-    /// (position, operation) of the first completion of a read or take that returned it.
-    pub first_observed: (u32, u32),
-    /// (position, operation) of the last invocation of such an operation.
-    pub last_observed: (u32, u32),
+    /// The first completion of a read or take that returned it.
+    pub first_observed: Event,
+    /// The last invocation of such an operation.
+    pub last_observed: Event,
 }
 
 impl Value {
+    /// Records that an operation returned this value at some point in `window`.
+    pub fn add_observer(&mut self, op_index: u32, window: Window) {
+        self.first_observed = self.first_observed.min(Event::new(window.to, op_index));
+        self.last_observed = self.last_observed.max(Event::new(window.from, op_index));
+    }
+
     /// Returns whether its put's window ends before its take's window starts.
     pub fn has_presence_interval(&self) -> bool {
         self.put_window.to < self.take_window.from
     }
 }
 
+/// An operation that returned a value without removing it.
+#[derive(Clone, Copy)]
+pub struct Read {
+    /// The index into `Values::values`.
+    pub value_id: u32,
+    pub op_index: u32,
+    pub window: Window,
+}
+
 /// The values of one collection. `end` is a position after all events of `operations`.
 pub struct Values<'a> {
     pub operations: &'a [Operation],
     pub values: Vec<Value>,
-    /// (value, operation, window) of each read, sorted by value.
-    pub reads: Vec<(u32, u32, Window)>,
+    /// Sorted by value.
+    pub reads: Vec<Read>,
     /// The reads and takes that found the collection empty.
     pub empty_results: Vec<u32>,
     pub pending_takes: Vec<u32>,
@@ -98,16 +114,9 @@ impl<'a> Values<'a> {
         self.values.iter().filter(|value| value.take == NONE).count()
     }
 
-    /// Returns offsets such that value i has the reads `reads[offsets[i]..offsets[i + 1]]`.
-    pub fn read_offsets(&self) -> Vec<u32> {
-        let mut offsets = vec![0; self.values.len() + 1];
-        for &(value, ..) in &self.reads {
-            offsets[value as usize + 1] += 1;
-        }
-        for index in 1..offsets.len() {
-            offsets[index] += offsets[index - 1];
-        }
-        offsets
+    /// Returns where each value's reads are in `reads`.
+    pub fn read_offsets(&self) -> RowOffsets {
+        RowOffsets::count(self.values.len(), self.reads.iter().map(|read| read.value_id))
     }
 
     pub fn row(&self, op_index: u32) -> u32 {
@@ -149,14 +158,15 @@ impl<'a> Values<'a> {
             }
             groups[code_id].add(op_index, operation);
             if operation.role == Role::Read {
-                self.reads.push((code_id as u32, op_index, self.window(op_index)));
+                // Values are not numbered yet, so the read holds the id of its code until they are.
+                self.reads.push(Read { value_id: code_id as u32, op_index, window: self.window(op_index) });
             }
         }
         self.collect_values(&code_ids, &mut groups)?;
         for read in &mut self.reads {
-            read.0 = groups[read.0 as usize].value;
+            read.value_id = groups[read.value_id as usize].value;
         }
-        self.reads.sort_unstable_by_key(|&(value, op_index, _)| (value, op_index));
+        self.reads.sort_unstable_by_key(|read| (read.value_id, read.op_index));
         Ok(())
     }
 
@@ -185,8 +195,8 @@ impl<'a> Values<'a> {
                 take: group.take,
                 put_window: self.window(group.put),
                 take_window: if group.take == NONE { never } else { self.window(group.take) },
-                first_observed: (self.end, NONE),
-                last_observed: (0, NONE),
+                first_observed: Event::new(self.end, NONE),
+                last_observed: Event::new(0, NONE),
             });
         }
         match ambiguous {
@@ -199,15 +209,15 @@ impl<'a> Values<'a> {
     fn narrow_windows(&mut self) -> Result<(), Verdict> {
         for value in &mut self.values {
             if value.take != NONE {
-                value.first_observed = (value.take_window.to, value.take);
-                value.last_observed = (value.take_window.from, value.take);
+                value.first_observed = Event::new(value.take_window.to, value.take);
+                value.last_observed = Event::new(value.take_window.from, value.take);
             }
         }
         let read_before_put =
             |this: &Values, put: u32, observer: u32| Err(this.violation(Rule::Early, &[put, observer]));
         for index in 0..self.reads.len() {
-            let (value, op_index, mut window) = self.reads[index];
-            let value = &self.values[value as usize];
+            let Read { value_id, op_index, mut window } = self.reads[index];
+            let value = &self.values[value_id as usize];
             if window.from > value.take_window.to {
                 return Err(self.violation(Rule::ReadAfterTake, &[value.take, op_index]));
             }
@@ -216,10 +226,8 @@ impl<'a> Values<'a> {
             }
             window.from = window.from.max(value.put_window.from);
             window.to = window.to.min(value.take_window.to);
-            let value = &mut self.values[self.reads[index].0 as usize];
-            value.first_observed = value.first_observed.min((window.to, op_index));
-            value.last_observed = value.last_observed.max((window.from, op_index));
-            self.reads[index].2 = window;
+            self.values[value_id as usize].add_observer(op_index, window);
+            self.reads[index].window = window;
         }
         for index in 0..self.values.len() {
             let value = &self.values[index];
@@ -227,11 +235,11 @@ impl<'a> Values<'a> {
                 return read_before_put(self, value.put, value.take);
             }
             let value = &mut self.values[index];
-            value.put_window.to = value.put_window.to.min(value.first_observed.0);
+            value.put_window.to = value.put_window.to.min(value.first_observed.position);
             value.take_window.from =
-                value.take_window.from.max(value.last_observed.0).max(value.put_window.from);
-            if value.take != NONE && value.take_window.from > value.last_observed.0 {
-                value.last_observed.0 = value.take_window.from;
+                value.take_window.from.max(value.last_observed.position).max(value.put_window.from);
+            if value.take != NONE && value.take_window.from > value.last_observed.position {
+                value.last_observed.position = value.take_window.from;
             }
         }
         Ok(())
@@ -255,8 +263,8 @@ impl<'a> Values<'a> {
             let Some(&taker) = self.pending_takes.get(taker) else { break };
             let from = self.operations[taker as usize].invoked;
             let value = &mut self.values[index];
-            value.take_window.from = from.max(value.last_observed.0).max(value.put_window.from);
-            value.last_observed = value.last_observed.max((value.take_window.from, taker));
+            value.take_window.from = from.max(value.last_observed.position).max(value.put_window.from);
+            value.last_observed = value.last_observed.max(Event::new(value.take_window.from, taker));
         }
     }
 }
@@ -290,7 +298,11 @@ impl Default for CodeOperations {
 impl CodeOperations {
     fn add(&mut self, op_index: u32, operation: &Operation) {
         if operation.role == Role::Put {
-            *(if operation.is_pending() { &mut self.pending_puts } else { &mut self.completed_puts }) += 1;
+            if operation.is_pending() {
+                self.pending_puts += 1;
+            } else {
+                self.completed_puts += 1;
+            }
             if !operation.is_pending() || self.put == NONE {
                 self.put = op_index;
             }

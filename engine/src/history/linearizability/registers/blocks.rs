@@ -1,7 +1,7 @@
 //! Groups a register's operations into blocks, and computes the zone of each.
 
 use super::zones::{INITIAL, Zone};
-use crate::history::linearizability::history::{CodeIds, Operation, Response, Role};
+use crate::history::linearizability::history::{CodeIds, Event, Operation, Response, Role};
 use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
 
 const NONE: u32 = u32::MAX;
@@ -189,7 +189,7 @@ impl<'a> RegisterHistory<'a> {
         while writer != NONE {
             let operation = self.operations.get(writer as usize);
             if let Some(operation) = operation {
-                self.check_real_time(rule, (operation.returned, writer), &zone)?;
+                self.check_real_time(rule, Event::new(operation.returned, writer), &zone)?;
                 zone.add(writer, operation);
             } else {
                 zone.merge(&Zone::initial());
@@ -206,17 +206,12 @@ impl<'a> RegisterHistory<'a> {
         Ok(zone)
     }
 
-    fn check_real_time(
-        &self,
-        rule: Rule,
-        (returned, op_index): (u32, u32),
-        before: &Zone,
-    ) -> Result<(), Verdict> {
-        let (invoked, earlier) = before.last_invocation;
-        if returned >= invoked {
+    fn check_real_time(&self, rule: Rule, completion: Event, before: &Zone) -> Result<(), Verdict> {
+        let invocation = before.last_invocation;
+        if completion.position >= invocation.position {
             return Ok(());
         }
-        Err(Verdict::Violated(rule, vec![self.row(earlier), self.row(op_index)]))
+        Err(Verdict::Violated(rule, vec![self.row(invocation.op_index), self.row(completion.op_index)]))
     }
 
     /// Reports the cycle of compare-and-sets through a value.

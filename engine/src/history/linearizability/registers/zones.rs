@@ -1,6 +1,6 @@
 //! Gibbons-Korach zones, and the test for two conflicting ones.
 
-use crate::history::linearizability::history::{OPEN, Operation};
+use crate::history::linearizability::history::{Event, OPEN, Operation};
 use crate::history::linearizability::verdict::{Rule, Verdict};
 
 /// No operation.
@@ -11,25 +11,23 @@ pub const INITIAL: u32 = u32::MAX - 1;
 /// The interval between a block's first completion and its last invocation.
 #[derive(Clone, Copy, Debug)]
 pub struct Zone {
-    /// (position, operation) of the block's first completion.
-    pub first_return: (u32, u32),
-    /// (position, operation) of the block's last invocation.
-    pub last_invocation: (u32, u32),
+    pub first_return: Event,
+    pub last_invocation: Event,
 }
 
 impl Zone {
     /// Returns the zone of the initial value, before any operation.
     pub fn initial() -> Zone {
-        Zone { first_return: (0, INITIAL), last_invocation: (0, INITIAL) }
+        Zone { first_return: Event::new(0, INITIAL), last_invocation: Event::new(0, INITIAL) }
     }
 
     pub fn empty() -> Zone {
-        Zone { first_return: (OPEN, NONE), last_invocation: (0, NONE) }
+        Zone { first_return: Event::new(OPEN, NONE), last_invocation: Event::new(0, NONE) }
     }
 
     pub fn add(&mut self, op_index: u32, operation: &Operation) {
-        self.first_return = self.first_return.min((operation.returned, op_index));
-        self.last_invocation = self.last_invocation.max((operation.invoked, op_index));
+        self.first_return = self.first_return.min(Event::new(operation.returned, op_index));
+        self.last_invocation = self.last_invocation.max(Event::new(operation.invoked, op_index));
     }
 
     pub fn merge(&mut self, other: &Zone) {
@@ -38,12 +36,12 @@ impl Zone {
     }
 
     fn is_forward(&self) -> bool {
-        self.first_return.0 < self.last_invocation.0
+        self.first_return.position < self.last_invocation.position
     }
 
     /// Returns the rows of its two bounding operations, with `INITIAL` for the initial value.
     fn rows(&self, operations: &[Operation]) -> [u32; 2] {
-        let ends = [self.first_return.1, self.last_invocation.1];
+        let ends = [self.first_return.op_index, self.last_invocation.op_index];
         ends.map(|op_index| operations.get(op_index as usize).map_or(INITIAL, |operation| operation.row))
     }
 }
@@ -57,13 +55,14 @@ pub fn find_conflict(operations: &[Operation], zones: Vec<Zone>) -> Option<Verdi
         Some(Verdict::Violated(rule, rows.concat()))
     };
     for pair in forward.windows(2) {
-        if pair[1].first_return.0 < pair[0].last_invocation.0 {
+        if pair[1].first_return.position < pair[0].last_invocation.position {
             return violation(Rule::Overlap, &pair[0], &pair[1]);
         }
     }
     for zone in &backward {
-        let count = forward.partition_point(|other| other.first_return.0 < zone.last_invocation.0);
-        if count > 0 && zone.first_return.0 < forward[count - 1].last_invocation.0 {
+        let count =
+            forward.partition_point(|other| other.first_return.position < zone.last_invocation.position);
+        if count > 0 && zone.first_return.position < forward[count - 1].last_invocation.position {
             return violation(Rule::Inside, &forward[count - 1], zone);
         }
     }

@@ -1,12 +1,9 @@
 //! Prepares a columnar history for the search: interns its objects, processes and operation classes.
 
-use super::timeline::{NEVER, SearchOperation, StateEffect, Timeline};
-use crate::history::reading::NIL;
+use super::timeline::{SearchOperation, StateEffect, Timeline};
+use crate::history::reading::{FAIL, INFO, NEVER, NIL};
 use crate::model::store::Interner;
 
-/// Outcomes, numbered as in `dscheck.histories.history`.
-const FAIL: u8 = 1;
-const INFO: u8 = 2;
 /// Stands for an unknown result; no value has this code.
 const UNKNOWN: u64 = 0x8000_0000_0000_0001;
 

@@ -9,16 +9,16 @@
 //! be linearized unobservably just before another blind write. Once one blind write takes effect, the other
 //! open ones are no longer required, but remain available.
 
-use super::slot_set::SlotSet;
-use crate::model::store::hash;
+use crate::util::bit_set::FixedBitSet;
+use crate::util::hashing::hash;
 
 #[derive(Clone, Copy)]
 pub struct Configuration<const W: usize> {
     /// The slots of the open operations that have taken effect.
-    pub linearized: SlotSet<W>,
+    pub linearized: FixedBitSet<W>,
     /// Blind writes that may have taken effect unobserved, because another blind write did after their
     /// invocation.
-    pub hidden: SlotSet<W>,
+    pub hidden: FixedBitSet<W>,
     pub state: u32,
     /// The last trail entry of its linearization, if the search is recording.
     pub trail: u32,
@@ -28,38 +28,41 @@ pub struct Configuration<const W: usize> {
 #[derive(Clone, Copy)]
 pub struct OpenSlots<const W: usize> {
     /// Updates that must take effect, other than blind writes.
-    pub required: SlotSet<W>,
+    pub required: FixedBitSet<W>,
     /// Read-only operations.
-    pub read_only: SlotSet<W>,
+    pub read_only: FixedBitSet<W>,
     /// Updates that may never take effect.
-    pub optional: SlotSet<W>,
+    pub optional: FixedBitSet<W>,
     /// Blind writes that must take effect, possibly unobserved.
-    pub blind: SlotSet<W>,
+    pub blind: FixedBitSet<W>,
 }
 
 impl<const W: usize> OpenSlots<W> {
     /// Returns the operations that a configuration has used up or still has to linearize. A subset is better.
     #[inline]
     fn cost(&self, configuration: &Configuration<W>) -> Cost<W> {
-        let used =
-            |word: usize| configuration.linearized.0[word] & (self.optional.0[word] | self.blind.0[word]);
-        let owed = |word: usize| {
-            !configuration.linearized.0[word]
-                & (self.read_only.0[word] | self.blind.0[word] & !configuration.hidden.0[word])
-        };
-        // One bit encodes both cases, except for blind writes, which can be neither used nor owed.
-        let first = |word: usize| used(word) | owed(word) & self.read_only.0[word];
-        let second = |word: usize| owed(word) & self.blind.0[word];
-        Cost(SlotSet(std::array::from_fn(first)), SlotSet(std::array::from_fn(second)))
+        let Configuration { linearized, hidden, .. } = configuration;
+        let used_updates = self.optional.union(&self.blind).intersection(linearized);
+        let remaining_reads = self.read_only.difference(linearized);
+        Cost {
+            used_updates_and_remaining_reads: used_updates.union(&remaining_reads),
+            remaining_blind_writes: self.blind.difference(hidden).difference(linearized),
+        }
     }
 }
 
-struct Cost<const W: usize>(SlotSet<W>, SlotSet<W>);
+struct Cost<const W: usize> {
+    /// No slot is both an update and a read, so one set can hold both.
+    used_updates_and_remaining_reads: FixedBitSet<W>,
+    /// A blind write is used, remaining or hidden, so it needs a second bit.
+    remaining_blind_writes: FixedBitSet<W>,
+}
 
 impl<const W: usize> Cost<W> {
     #[inline]
     fn is_subset(&self, other: &Self) -> bool {
-        self.0.is_subset(&other.0) && self.1.is_subset(&other.1)
+        self.used_updates_and_remaining_reads.is_subset(&other.used_updates_and_remaining_reads)
+            && self.remaining_blind_writes.is_subset(&other.remaining_blind_writes)
     }
 }
 
@@ -187,7 +190,7 @@ impl<const W: usize> Configurations<W> {
         &self,
         item_id: usize,
         state: u32,
-        required_done: &SlotSet<W>,
+        required_done: &FixedBitSet<W>,
         open_slots: &OpenSlots<W>,
     ) -> bool {
         let item = &self.items[item_id];
@@ -199,7 +202,7 @@ impl<const W: usize> Configurations<W> {
     fn find_chain(
         &self,
         candidate: &Configuration<W>,
-        required_done: &SlotSet<W>,
+        required_done: &FixedBitSet<W>,
         open_slots: &OpenSlots<W>,
     ) -> (Option<usize>, u32) {
         if self.index.is_empty() {
@@ -210,10 +213,10 @@ impl<const W: usize> Configurations<W> {
     }
 
     #[inline]
-    fn find_bucket(&self, state: u32, required_done: &SlotSet<W>, open_slots: &OpenSlots<W>) -> usize {
+    fn find_bucket(&self, state: u32, required_done: &FixedBitSet<W>, open_slots: &OpenSlots<W>) -> usize {
         let mask = self.index.len() - 1;
         let seed = hash(u64::from(state));
-        let mut bucket = required_done.0.iter().fold(seed, |sum, &word| hash(sum ^ word)) as usize & mask;
+        let mut bucket = required_done.words.iter().fold(seed, |sum, &word| hash(sum ^ word)) as usize & mask;
         while self.index[bucket] != 0
             && !self.is_comparable(self.index[bucket] as usize - 1, state, required_done, open_slots)
         {

@@ -17,8 +17,8 @@
 
 use super::configurations::{Configuration, Configurations, OpenSlots};
 use super::oracle::{SearchStop, StepOracle};
-use super::slot_set::SlotSet;
 use super::timeline::{SearchOperation, Timeline};
+use crate::util::bit_set::FixedBitSet;
 
 /// A tree of linearization steps, from which a configuration's order can be reconstructed.
 #[derive(Default)]
@@ -52,7 +52,7 @@ pub struct Sweep<'t, const W: usize> {
     /// Open read-only operations.
     open_reads: Vec<u32>,
     /// Per slot: the open operations of the same class that must take effect first.
-    predecessors: Vec<SlotSet<W>>,
+    predecessors: Vec<FixedBitSet<W>>,
     pub current: Configurations<W>,
     next: Configurations<W>,
     /// Configurations in which the completing operation has not taken effect yet.
@@ -67,15 +67,15 @@ impl<'t, const W: usize> Sweep<'t, W> {
     /// Starts before the first event, in any of the `initial` states.
     pub fn new(timeline: &'t Timeline, initial: &[u32]) -> Self {
         let open_slots = OpenSlots {
-            required: SlotSet::EMPTY,
-            read_only: SlotSet::EMPTY,
-            optional: SlotSet::EMPTY,
-            blind: SlotSet::EMPTY,
+            required: FixedBitSet::EMPTY,
+            read_only: FixedBitSet::EMPTY,
+            optional: FixedBitSet::EMPTY,
+            blind: FixedBitSet::EMPTY,
         };
         let mut current = Configurations::default();
         for &state in initial {
             current.insert(
-                Configuration { linearized: SlotSet::EMPTY, hidden: SlotSet::EMPTY, state, trail: 0 },
+                Configuration { linearized: FixedBitSet::EMPTY, hidden: FixedBitSet::EMPTY, state, trail: 0 },
                 &open_slots,
             );
         }
@@ -84,7 +84,7 @@ impl<'t, const W: usize> Sweep<'t, W> {
             open_slots,
             open_updates: Vec::new(),
             open_reads: Vec::new(),
-            predecessors: vec![SlotSet::EMPTY; timeline.width as usize],
+            predecessors: vec![FixedBitSet::EMPTY; timeline.width as usize],
             current,
             next: Configurations::default(),
             waiting: Configurations::default(),
@@ -146,7 +146,7 @@ impl<'t, const W: usize> Sweep<'t, W> {
             (false, false) => &mut self.open_slots.required,
         };
         kind.insert(slot);
-        let mut predecessors = SlotSet::EMPTY;
+        let mut predecessors = FixedBitSet::EMPTY;
         for &other_index in &self.open_updates {
             let other = &self.timeline.operations[other_index as usize];
             if other.class == operation.class {
@@ -256,7 +256,7 @@ impl<'t, const W: usize> Sweep<'t, W> {
     ) -> Result<(), SearchStop> {
         self.successors.clear();
         let timeline = self.timeline;
-        let is_ready = |index: u32, predecessors: &[SlotSet<W>]| {
+        let is_ready = |index: u32, predecessors: &[FixedBitSet<W>]| {
             let slot = timeline.operations[index as usize].slot;
             !from.linearized.contains(slot) && predecessors[slot as usize].is_subset(&from.linearized)
         };

@@ -2,24 +2,22 @@
 //!
 //! * `columns`, `timeline`: the operations and events of each object;
 //! * `step_cache`, `oracle`: memoised transitions of the specification;
-//! * `slot_set`, `configurations`, `linearizability`: the Wing-Gong-Lowe search;
+//! * `configurations`, `linearizability`: the Wing-Gong-Lowe search;
 //! * `objects`: runs that search on each key;
-//! * `processes`, `sequential_consistency`: depth-first search for sequential consistency.
+//! * `sequential_consistency`: depth-first search for sequential consistency.
 
 mod columns;
 mod configurations;
 mod linearizability;
 mod objects;
 mod oracle;
-mod processes;
 mod sequential_consistency;
-mod slot_set;
 mod step_cache;
 mod timeline;
 
 pub use columns::{OperationColumns, Operations, Projection};
 pub use objects::{check_objects, explain};
 pub use oracle::{SearchStop, SpecCallback, StepOracle};
-pub use processes::ProgramOrders;
+pub use sequential_consistency::ProgramOrders;
 pub use sequential_consistency::SequentialSearch;
 pub use step_cache::SpecStepCache;

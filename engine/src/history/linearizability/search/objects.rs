@@ -199,7 +199,7 @@ fn reconstruct_order(timeline: &Timeline, trail: &Trail, last: u32) -> Vec<u32> 
                 && timeline.events[event as usize].position > invoked
         };
         if let Some(position) = order.iter().position(overwrites) {
-            let event = order[position].1;
+            let (_, event) = order[position];
             order.insert(position, (index & !UNOBSERVED, event));
         }
     }

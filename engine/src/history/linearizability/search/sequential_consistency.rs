@@ -8,7 +8,8 @@
 use std::collections::HashSet;
 
 use super::oracle::{SearchStop, StepOracle};
-use super::processes::{ObjectOperation, ProgramOrders};
+use super::timeline::SearchOperation;
+use crate::history::reading::NEVER;
 
 #[derive(Default)]
 pub struct SequentialResult {
@@ -31,8 +32,14 @@ struct Move {
     state: u32,
 }
 
-/// An operation that may go next: (priority, `Move::process`, `Move::index`, operation).
-type MoveCandidate = (i64, Option<(u32, u32)>, u32, ObjectOperation);
+/// An operation that may go next. `process` and `index` are as in `Move`.
+#[derive(Clone, Copy)]
+struct MoveCandidate {
+    priority: i64,
+    process: Option<(u32, u32)>,
+    index: u32,
+    item: ObjectOperation,
+}
 
 /// A DFS frame: the moves left to try, and the data to undo the move that led here.
 struct Frame {
@@ -213,14 +220,19 @@ impl<'a> SequentialSearch<'a> {
             for (index, item) in (first..).zip(&chain[first as usize..]) {
                 if !(item.operation.is_read_only() && index == first && !item.operation.is_optional) {
                     let destination = Some((process as u32, index + 1));
-                    candidates.push((item.operation.returned, destination, index, *item));
+                    candidates.push(MoveCandidate {
+                        priority: item.operation.returned,
+                        process: destination,
+                        index,
+                        item: *item,
+                    });
                 }
                 if !item.operation.is_optional {
                     break;
                 }
             }
         }
-        candidates.sort_by_key(|&(returned, ..)| returned);
+        candidates.sort_by_key(|candidate| candidate.priority);
         for (index, pending) in self.processes.pending.iter().enumerate() {
             let position = self.positions[pending.process];
             let chain = &self.processes.chains[pending.process];
@@ -228,25 +240,30 @@ impl<'a> SequentialSearch<'a> {
                 &chain[position.min(pending.predecessor_count) as usize..pending.predecessor_count as usize];
             let class = pending.item.operation.class;
             let is_equivalent = |other: &MoveCandidate| {
-                other.0 == i64::MAX
-                    && other.3.object == pending.item.object
-                    && other.3.operation.class == class
+                other.priority == i64::MAX
+                    && other.item.object == pending.item.object
+                    && other.item.operation.class == class
             };
             let is_available =
                 !self.used_pending[index] && skipped.iter().all(|item| item.operation.is_optional);
             if is_available && !candidates.iter().any(is_equivalent) {
                 // An operation that skips optional ones is not interchangeable with others of its class.
                 let priority = if skipped.is_empty() { i64::MAX } else { i64::MAX - 1 };
-                candidates.push((priority, None, index as u32, pending.item));
+                candidates.push(MoveCandidate {
+                    priority,
+                    process: None,
+                    index: index as u32,
+                    item: pending.item,
+                });
             }
         }
-        for (.., item) in &candidates {
+        for MoveCandidate { item, .. } in &candidates {
             oracle.request(self.states[item.object as usize], item.operation.class);
         }
         oracle.flush()?;
         let mut moves: Vec<Move> = Vec::new();
         let mut required_effects: Vec<(u32, u32, u32)> = Vec::new();
-        for &(_, process, index, item) in &candidates {
+        for &MoveCandidate { process, index, item, .. } in &candidates {
             let entry = oracle.entry(self.states[item.object as usize], item.operation.class);
             for &state in oracle.cache.states(&entry) {
                 let key = (item.object, item.operation.request, state);
@@ -263,5 +280,68 @@ impl<'a> SequentialSearch<'a> {
             }
         }
         Ok(moves)
+    }
+}
+
+/// An operation and the object it applies to.
+#[derive(Clone, Copy)]
+pub struct ObjectOperation {
+    pub operation: SearchOperation,
+    pub object: u32,
+}
+
+/// An operation without a completion. It takes effect after its process's earlier operations, or never.
+pub struct PendingOperation {
+    pub item: ObjectOperation,
+    /// An index into `chains`.
+    pub process: usize,
+    /// The number of operations of that chain that precede it.
+    pub predecessor_count: u32,
+    /// See `SearchOperation::is_deferrable`.
+    pub is_deferrable: bool,
+}
+
+#[derive(Default)]
+pub struct ProgramOrders {
+    /// Per process: its completed operations in program order.
+    pub chains: Vec<Vec<ObjectOperation>>,
+    pub pending: Vec<PendingOperation>,
+    pub object_count: usize,
+}
+
+impl ProgramOrders {
+    /// Regroups the operations of all objects by process, in invocation order.
+    pub fn new(objects: Vec<Vec<SearchOperation>>) -> ProgramOrders {
+        let mut processes = ProgramOrders { object_count: objects.len(), ..ProgramOrders::default() };
+        let mut items: Vec<ObjectOperation> = Vec::new();
+        for (object, operations) in objects.into_iter().enumerate() {
+            items.extend(
+                operations.into_iter().map(|operation| ObjectOperation { operation, object: object as u32 }),
+            );
+        }
+        items.sort_by_key(|item| (item.operation.process, item.operation.invoked, item.operation.row));
+        let mut process = None;
+        for item in items {
+            if process != Some(item.operation.process) {
+                process = Some(item.operation.process);
+                processes.chains.push(Vec::new());
+            }
+            let chain = processes.chains.len() - 1;
+            if item.operation.returned == NEVER {
+                let predecessor_count = processes.chains[chain].len() as u32;
+                let is_deferrable = item.operation.is_deferrable();
+                processes.pending.push(PendingOperation {
+                    item,
+                    process: chain,
+                    predecessor_count,
+                    is_deferrable,
+                });
+            } else {
+                processes.chains[chain].push(item);
+            }
+        }
+        // Sort by invocation, so that among equivalent operations the first can always go first.
+        processes.pending.sort_by_key(|pending| pending.item.operation.invoked);
+        processes
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A class is the (function, argument, result) of an operation: everything that the specification depends on.
 
-use crate::model::store::hash;
+use crate::util::hashing::hash;
 
 /// The entry of a step that the specification rejects.
 pub const DISABLED: u32 = u32::MAX;

@@ -1,7 +1,6 @@
 //! One object's history as a sequence of invocation and completion events.
 
-/// The completion position of a pending operation.
-pub const NEVER: i64 = i64::MAX;
+use crate::history::reading::NEVER;
 
 /// The effect of an operation on the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

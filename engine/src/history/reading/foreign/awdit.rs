@@ -1,8 +1,9 @@
 //! Reader for AWDIT's test format: one event per line (`r key value`, `w key value`). Lines of `-` separate
 //! transactions, and lines of `=` separate sessions.
 
-use super::history::{FormatError, History, InterruptPoller, OK};
+use super::history::{FormatError, History, InterruptPoller};
 use super::text::{Lines, excerpt, integer};
+use crate::history::reading::OK;
 
 /// Parses a file in AWDIT's test format.
 pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {

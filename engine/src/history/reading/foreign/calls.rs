@@ -11,9 +11,9 @@
 
 use std::collections::HashMap;
 
-use super::history::{FormatError, History, INFO, InterruptPoller, NEVER, OK};
+use super::history::{FormatError, History, InterruptPoller};
 use super::text::{Lines, excerpt, integer, number};
-use crate::history::reading::{Atom, NIL};
+use crate::history::reading::{Atom, INFO, NEVER, NIL, OK};
 
 /// Data types: (name in the log, canonical name).
 const OBJECTS: [(&str, &str); 6] = [

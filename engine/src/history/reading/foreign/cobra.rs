@@ -1,4 +1,5 @@
-//! Reader for Cobra's logs: one file per session. Each record is a letter followed by big-endian 64-bit words.
+//! Reader for Cobra's logs: one file per session. Each record is a letter followed by big-endian 64-bit
+//! words.
 //!
 //!     S transaction                            begins
 //!     W write key value                        keys and values are hashes
@@ -8,8 +9,8 @@
 //! Cobra gives each write an ID, which serves as the written value. If a client gave all writes the same ID,
 //! the value's hash is used instead. Reads of the initial state or of a missing key use reserved IDs.
 
-use super::history::{FAIL, FormatError, History, INFO, InterruptPoller, OK};
-use crate::history::reading::NIL;
+use super::history::{FormatError, History, InterruptPoller};
+use crate::history::reading::{FAIL, INFO, NIL, OK};
 use crate::util::hashing::FastSet;
 
 const INITIAL: i64 = 0xbebe_ebee;
@@ -114,8 +115,8 @@ fn parse_session(
 }
 
 fn record_write(log: &mut Log, number: i64, key: i64, value: i64) {
-    let (key, value) =
-        (log.history.pool.integer(key), log.history.pool.integer(write_identity(number, value)));
+    let key = log.history.pool.integer(key);
+    let value = log.history.pool.integer(write_identity(number, value));
     log.history.kind.push(1);
     log.history.key.push(key);
     log.history.value.push(value);

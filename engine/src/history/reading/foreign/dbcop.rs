@@ -7,7 +7,8 @@
 //! An unsuccessful transaction is aborted. Unsuccessful events of a successful transaction had no effect:
 //! such writes become a separate aborted transaction, so that reading one is reported as an aborted read.
 
-use super::history::{FAIL, FormatError, History, InterruptPoller, OK};
+use super::history::{FormatError, History, InterruptPoller};
+use crate::history::reading::{FAIL, OK};
 
 /// Sizes in bytes: exact for an event, minimum for a transaction and a session.
 const EVENT: u64 = 18;
@@ -45,8 +46,8 @@ impl<'a> Bytes<'a> {
         }
     }
 
-    /// Reads a length prefix and checks that the items, of at least `min_bytes` bytes each, fit in the rest of
-    /// the file.
+    /// Reads a length prefix and checks that the items, of at least `min_bytes` bytes each, fit in the rest
+    /// of the file.
     fn length(&mut self, min_bytes: u64, kind: &str) -> Result<u64, FormatError> {
         let length = self.u64()?;
         let rest = (self.all.len() - self.at) as u64;

@@ -2,15 +2,7 @@
 
 use std::cell::Cell;
 
-use crate::history::reading::{Atom, NIL, Pool};
-
-/// Outcome codes; must match `dscheck.histories.history`.
-pub const OK: u8 = 0;
-pub const FAIL: u8 = 1;
-pub const INFO: u8 = 2;
-
-/// Sentinel position of a completion that was not recorded.
-pub const NEVER: i64 = i64::MAX;
+use crate::history::reading::{Atom, INFO, NEVER, NIL, Pool};
 
 /// A parse error and its location.
 #[derive(Debug)]

@@ -1,12 +1,14 @@
 //! Reader for Plume's format: one event per line, `r(key,value,session,transaction)` or `w(...)`.
 //!
-//! Transaction -1 marks aborted events. The lines of different transactions may be interleaved, but all events
-//! of a transaction must have the same session.
+//! Transaction -1 marks aborted events. The lines of different transactions may be interleaved, but all
+//! events of a transaction must have the same session.
 
 use std::collections::HashMap;
 
-use super::history::{FAIL, FormatError, History, InterruptPoller, OK};
+use super::history::{FormatError, History, InterruptPoller};
 use super::text::{Lines, excerpt, integer, number};
+use crate::history::reading::{FAIL, OK};
+use crate::util::csr::RowOffsets;
 
 /// The transaction ID shared by all aborted events.
 const ABORTED: i64 = -1;
@@ -81,20 +83,11 @@ fn parse_event(line: &[u8]) -> Option<(bool, [&[u8]; 4])> {
 
 /// Groups the micro-operations by transaction, preserving file order (counting sort).
 fn group_by_transaction(history: &mut History, owner: &[u32]) {
-    let mut ends = vec![0; history.process.len() + 1];
-    for &row in owner {
-        ends[row as usize + 1] += 1;
-    }
-    for row in 1..ends.len() {
-        ends[row] += ends[row - 1];
-    }
-    history.offsets = ends.clone();
+    let offsets = RowOffsets::count(history.process.len(), owner.iter().copied());
+    history.offsets = offsets.as_slice().iter().map(|&offset| i64::from(offset)).collect();
     if !owner.is_sorted() {
         let mut order = vec![0; owner.len()];
-        for (at, &row) in owner.iter().enumerate() {
-            order[ends[row as usize] as usize] = at;
-            ends[row as usize] += 1;
-        }
+        offsets.scatter(owner.iter().copied().zip(0_usize..), |index, at| order[index] = at);
         history.kind = order.iter().map(|&at| history.kind[at]).collect();
         history.key = order.iter().map(|&at| history.key[at]).collect();
         history.value = order.iter().map(|&at| history.value[at]).collect();

@@ -2,12 +2,12 @@
 //! value, start, end).
 //!
 //! The value -1 means that the object was empty. Set operations have a boolean result after the value. The
-//! format has no processes, so each operation gets its own. As in PolyLin, an operation that ends at the instant
-//! another starts precedes it, except for sets, where the two overlap.
+//! format has no processes, so each operation gets its own. As in PolyLin, an operation that ends at the
+//! instant another starts precedes it, except for sets, where the two overlap.
 
-use super::history::{FormatError, History, InterruptPoller, OK};
+use super::history::{FormatError, History, InterruptPoller};
 use super::text::{Lines, excerpt, integer, number};
-use crate::history::reading::{Atom, NIL};
+use crate::history::reading::{Atom, NIL, OK};
 
 /// The methods of a data type: (PolyLin's name, canonical name, whether it takes an argument).
 type Methods = &'static [(&'static str, &'static str, bool)];

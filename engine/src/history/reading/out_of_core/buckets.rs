@@ -84,16 +84,17 @@ impl Partitioner {
     /// Distributes the next chunk of encoded records, which may end in the middle of a record.
     pub fn distribute(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.rest.extend_from_slice(bytes);
-        let mut cursor = Cursor(&self.rest);
+        let mut cursor = Cursor { unread: &self.rest };
         while let Some(mut record) = cursor.bytes().map(Record::new) {
             let key = record.paired_key().filter(|_| self.paired);
             self.has_pairs |= key.is_some();
             let key = key.unwrap_or_else(|| record.values.skip());
-            let measures = [key.iter().fold(0, |hash, &byte| mix(hash, byte.into())) as i64, record.begin];
+            let key_hash = key.iter().fold(0, |hash, &byte| mix(hash, byte.into())) as i64;
+            let measures = [key_hash, record.begin]; // indexed by `PartitionKey`
             let number = measures[self.by as usize].abs_diff(self.low) / self.width;
             self.buckets[number as usize].add(&record, key, measures)?;
         }
-        self.rest.drain(..self.rest.len() - cursor.0.len());
+        self.rest.drain(..self.rest.len() - cursor.unread.len());
         Ok(())
     }
 

@@ -1,12 +1,12 @@
 //! Moves completed operations out of a recorder to bound its memory, while recording and validation continue.
 
-use super::encoding::{Cursor, encoded, write_bytes, write_value, write_varint};
+use super::encoding::{Cursor, encoded, write_bytes, write_value};
 use super::record::Record;
 use super::sample::Sample;
 use crate::history::reading::columns::NEVER;
-use crate::history::reading::error::ReadError;
+use crate::history::reading::error::{ReadError, show};
 use crate::history::reading::recorder::{Order, Recorder};
-use crate::history::reading::show::show;
+use crate::util::varint::write_varint;
 
 const IN_MEMORY_FIX: &str = "leave out {disk=}";
 
@@ -29,7 +29,7 @@ impl Drain {
     /// Removes the completed operations and returns their records. If `last` is set, also removes pending
     /// ones.
     pub fn take(&mut self, recorder: &mut Recorder, last: bool) -> Result<Vec<u8>, ReadError> {
-        check(recorder)?;
+        check_drainable(recorder)?;
         let (rows, by_time) = (recorder.columns.process.len(), is_by_time(recorder));
         let (mut records, mut record, mut open) = (Vec::new(), Vec::new(), Vec::new());
         if !last && rows <= 2 * self.kept_rows {
@@ -72,20 +72,24 @@ impl Drain {
     /// it starts earlier. A single partition does not have the data to determine this.
     fn check_back_to_back(&mut self, recorder: &mut Recorder, row: usize) -> Result<bool, ReadError> {
         let columns = &recorder.columns;
-        let (begin, end, key) = (columns.invoke_time[row], columns.return_time[row], columns.key[row]);
-        let (free, before) = &mut recorder.processes.state_mut(columns.process[row]).drained;
-        if begin < *free {
+        let begin = columns.invoke_time[row];
+        let end = columns.return_time[row];
+        let key = columns.key[row];
+        let state = recorder.processes.state_mut(columns.process[row]);
+        let previous_end = state.drained_end;
+        if begin < previous_end {
             let process_name = show(&columns.pool, columns.process[row]);
             let message = format!(
-                "process {process_name} calls at {begin}, but its operation on an earlier line runs until {free}"
+                "process {process_name} calls at {begin}, but its operation on an earlier line runs until {previous_end}"
             );
             let fix =
                 "out-of-core checking needs the operations of each process in order: sort them by call time";
             return Err(ReadError::line(columns.line[row] as u64, message).fix(fix));
         }
-        let back_to_back = begin == *free;
-        self.has_ties |= back_to_back && key != *before;
-        (*free, *before) = (if end == NEVER { begin } else { end }, key);
+        let back_to_back = begin == previous_end;
+        self.has_ties |= back_to_back && key != state.drained_key;
+        state.drained_end = if end == NEVER { begin } else { end };
+        state.drained_key = key;
         Ok(back_to_back)
     }
 
@@ -106,7 +110,7 @@ fn is_by_time(recorder: &Recorder) -> bool {
 }
 
 /// Rejects histories that can only be checked or validated in memory.
-fn check(recorder: &mut Recorder) -> Result<(), ReadError> {
+fn check_drainable(recorder: &mut Recorder) -> Result<(), ReadError> {
     recorder.check_order()?;
     let (message, fix) = if !recorder.spans.is_empty() {
         ("transactions span several keys and cannot be checked out of core", IN_MEMORY_FIX)
@@ -128,10 +132,11 @@ fn check(recorder: &mut Recorder) -> Result<(), ReadError> {
 fn compact_pool(recorder: &mut Recorder) {
     let columns = &mut recorder.columns;
     let old = std::mem::take(&mut columns.pool);
-    let mut reintern = |code: &mut i64| *code = Cursor(&encoded(&old, &[*code])).value(&mut columns.pool);
+    let mut reintern =
+        |code: &mut i64| *code = Cursor { unread: &encoded(&old, &[*code]) }.value(&mut columns.pool);
     for mut state in std::mem::take(&mut recorder.processes).all {
         reintern(&mut state.process);
-        reintern(&mut state.drained.1);
+        reintern(&mut state.drained_key);
         let place = recorder.processes.state_mut(state.process);
         *place = state;
     }

@@ -1,6 +1,7 @@
 //! Canonical, pool-independent byte encoding: two values are equal exactly if their encodings are.
 
 use crate::history::reading::pool::{ATOM_BASE, COMPOUND_BASE, Kind, NIL, Pool};
+use crate::util::varint::{try_read_varint, write_varint};
 
 /// Tags in the two low bits of a value's first varint. The other bits hold an integer, or a 3-bit kind and a
 /// length.
@@ -11,15 +12,6 @@ const COMPOUND: u64 = 3;
 /// The first varint of a two-element list.
 pub const PAIR: u64 = 2 << 5 | COMPOUND;
 const KINDS: [Kind; 3] = [Kind::List, Kind::Set, Kind::Map];
-
-/// Writes an unsigned LEB128 integer: seven bits per byte, least significant first.
-pub fn write_varint(into: &mut Vec<u8>, mut number: u64) {
-    while number >= 128 {
-        into.push(number as u8 | 128);
-        number >>= 7;
-    }
-    into.push(number as u8);
-}
 
 /// Writes a length-prefixed byte string.
 pub fn write_bytes(into: &mut Vec<u8>, bytes: &[u8]) {
@@ -37,7 +29,11 @@ pub fn write_interval(into: &mut Vec<u8>, (begin, end): (i64, i64)) {
 pub fn write_value(into: &mut Vec<u8>, pool: &Pool, code: i64) {
     match code {
         NIL => write_varint(into, NOTHING),
-        _ if code < COMPOUND_BASE => write_varint(into, ((code << 1 ^ code >> 63) as u64) << 2 | INTEGER),
+        _ if code < COMPOUND_BASE => {
+            // Zigzag encoding keeps small negative numbers short.
+            let zigzag = ((code << 1) ^ (code >> 63)) as u64;
+            write_varint(into, zigzag << 2 | INTEGER);
+        }
         COMPOUND_BASE..ATOM_BASE => write_compound(into, pool, code),
         _ => {
             let (kind, bytes) = pool.atom_of(code).expect("the code is of this pool");
@@ -52,7 +48,10 @@ fn write_compound(into: &mut Vec<u8>, pool: &Pool, code: i64) {
     let items = pool.items_of(code, kind).unwrap_or_default();
     write_varint(into, (items.len() as u64) << 5 | (kind as u64) << 2 | COMPOUND);
     if kind == Kind::List {
-        return items.iter().for_each(|&item| write_value(into, pool, item));
+        for &item in items {
+            write_value(into, pool, item);
+        }
+        return;
     }
     // Sort by encoding, because the order of codes differs between pools.
     let entries = items.chunks(if kind == Kind::Map { 2 } else { 1 });
@@ -70,7 +69,9 @@ pub fn encoded(pool: &Pool, codes: &[i64]) -> Vec<u8> {
 
 /// A decoder over the unread part of an encoded buffer.
 #[derive(Clone, Copy)]
-pub struct Cursor<'a>(pub &'a [u8]);
+pub struct Cursor<'a> {
+    pub unread: &'a [u8],
+}
 
 impl<'a> Cursor<'a> {
     pub fn number(&mut self) -> u64 {
@@ -78,15 +79,10 @@ impl<'a> Cursor<'a> {
     }
 
     fn try_number(&mut self) -> Option<u64> {
-        let mut number = 0;
-        for (at, &byte) in self.0.iter().enumerate() {
-            number |= u64::from(byte & 127) << (7 * at);
-            if byte < 128 {
-                self.0 = &self.0[at + 1..];
-                return Some(number);
-            }
-        }
-        None
+        let mut length = 0;
+        let number = try_read_varint(self.unread, &mut length)?;
+        self.unread = &self.unread[length..];
+        Some(number)
     }
 
     /// Reads a length-prefixed byte string. If it is incomplete, returns `None` and consumes nothing.
@@ -94,7 +90,7 @@ impl<'a> Cursor<'a> {
         let mut ahead = *self;
         let length = ahead.try_number()?;
         let bytes;
-        (bytes, self.0) = ahead.0.split_at_checked(length as usize)?;
+        (bytes, self.unread) = ahead.unread.split_at_checked(length as usize)?;
         Some(bytes)
     }
 
@@ -116,7 +112,7 @@ impl<'a> Cursor<'a> {
             NOTHING => NIL,
             ATOM => {
                 let bytes;
-                (bytes, self.0) = self.0.split_at(length);
+                (bytes, self.unread) = self.unread.split_at(length);
                 pool.intern(kind, bytes)
             }
             _ => {
@@ -135,13 +131,13 @@ impl<'a> Cursor<'a> {
 
     /// Skips the next value and returns its encoding.
     pub fn skip(&mut self) -> &'a [u8] {
-        let all = self.0;
+        let all = self.unread;
         let first = self.number();
         match first & 3 {
-            ATOM => self.0 = &self.0[(first >> 5) as usize..],
+            ATOM => self.unread = &self.unread[(first >> 5) as usize..],
             COMPOUND => (0..first >> 5).for_each(|_| _ = self.skip()),
             _ => {}
         }
-        &all[..all.len() - self.0.len()]
+        &all[..all.len() - self.unread.len()]
     }
 }

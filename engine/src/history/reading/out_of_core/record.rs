@@ -1,12 +1,14 @@
-//! The on-disk record of an operation, and splitting of a key's records at a blind write.
+//! The on-disk record of an operation: encoding, decoding, and splitting of a key's records at a blind write.
 //!
 //!     length, function and flags, interval, line, key, argument, result, process [, interval of times]
 //!
 //! The first interval holds times if the history is ordered by time, and positions otherwise. In the second
 //! case, any recorded times follow at the end.
 
-use super::encoding::{Cursor, NOTHING, PAIR, write_bytes, write_interval, write_value, write_varint};
-use crate::history::reading::columns::{Columns, FAIL, INFO, OK};
+use super::encoding::{Cursor, NOTHING, PAIR, write_bytes, write_interval, write_value};
+use crate::history::reading::columns::{Columns, FAIL, INFO, Note, OK};
+use crate::history::reading::recorder::{Order, Recorder};
+use crate::util::varint::write_varint;
 
 /// An encoded operation whose values have not been decoded yet.
 pub struct Record<'a> {
@@ -27,22 +29,29 @@ impl<'a> Record<'a> {
     pub fn encode(into: &mut Vec<u8>, columns: &Columns, row: usize, by_time: bool, back_to_back: bool) {
         let flags = u64::from(columns.outcome[row]) << 1 | u64::from(back_to_back);
         write_varint(into, u64::from(columns.function[row]) << 3 | flags);
-        let mut times = columns.invoke_time.get(row).map(|&begin| (begin, columns.return_time[row]));
-        let positions = || (columns.invoked[row], columns.returned[row]);
-        write_interval(into, times.take_if(|_| by_time).unwrap_or_else(positions));
+        let times = columns.invoke_time.get(row).map(|&begin| (begin, columns.return_time[row]));
+        let (interval, trailing_times) = match times {
+            Some(times) if by_time => (times, None),
+            _ => ((columns.invoked[row], columns.returned[row]), times),
+        };
+        write_interval(into, interval);
         write_varint(into, columns.line[row] as u64);
         for column in [&columns.key, &columns.argument, &columns.result, &columns.process] {
             write_value(into, &columns.pool, column[row]);
         }
-        if let Some(times) = times {
+        if let Some(times) = trailing_times {
             write_interval(into, times);
         }
     }
 
     pub fn new(bytes: &'a [u8]) -> Self {
-        let mut values = Cursor(bytes);
-        let (first, (begin, end), line) = (values.number(), values.interval(), values.number() as i64);
-        let (function, outcome, back_to_back) = ((first >> 3) as u16, first as u8 >> 1 & 3, first & 1 == 1);
+        let mut values = Cursor { unread: bytes };
+        let header = values.number();
+        let function = (header >> 3) as u16;
+        let outcome = ((header >> 1) & 3) as u8;
+        let back_to_back = header & 1 == 1;
+        let (begin, end) = values.interval();
+        let line = values.number() as i64;
         Self { bytes, function, outcome, back_to_back, begin, end, line, values }
     }
 
@@ -60,7 +69,7 @@ impl<'a> Record<'a> {
 }
 
 fn records(bytes: &[u8]) -> impl Iterator<Item = Record<'_>> {
-    let mut cursor = Cursor(bytes);
+    let mut cursor = Cursor { unread: bytes };
     std::iter::from_fn(move || cursor.bytes().map(Record::new))
 }
 
@@ -83,19 +92,62 @@ pub fn sort_by_invocation(bytes: &[u8]) -> Vec<Record<'_>> {
 /// part is empty.
 pub fn cut(bytes: &[u8], blind: &[u16], pure: &[u16]) -> [Vec<u8>; 2] {
     let all = sort_by_invocation(bytes);
-    let (mut place, mut candidate, mut busy_until) = (0, None, None);
+    let (mut cut_index, mut candidate, mut busy_until) = (0, None, None);
     for (at, record) in all.iter().enumerate() {
         if record.outcome == FAIL || (record.outcome == INFO && pure.contains(&record.function)) {
             continue;
         }
         let is_quiescent = busy_until.is_some_and(|end| end < record.begin);
-        place = candidate.filter(|_| is_quiescent).unwrap_or(place);
+        // The candidate began after all earlier operations had ended. It overlaps no later one either if this
+        // operation begins after its end.
+        if is_quiescent {
+            cut_index = candidate.unwrap_or(cut_index);
+        }
         candidate = (is_quiescent && record.outcome == OK && blind.contains(&record.function)).then_some(at);
         busy_until = busy_until.max(Some(record.end));
     }
     let mut parts = [Vec::new(), Vec::new()];
     for (at, record) in all.iter().enumerate() {
-        write_bytes(&mut parts[usize::from(at >= place)], record.bytes);
+        let part = if at < cut_index { 0 } else { 1 };
+        write_bytes(&mut parts[part], record.bytes);
     }
     parts
+}
+
+/// Returns the history formed by the records, with their original lines and times, and each row's
+/// back-to-back flag.
+pub fn restore(metadata: &[u8], records: &[u8]) -> (Columns, Vec<u8>) {
+    let (mut recorder, mut metadata) = (Recorder::new(Order::Times), Cursor { unread: metadata });
+    let (columns, by_time) = (&mut recorder.columns, metadata.number() == 1);
+    columns.functions = (0..metadata.number()).map(|_| metadata.text()).collect();
+    while !metadata.unread.is_empty() {
+        let (line, phase, name) = (metadata.number(), metadata.text(), metadata.text());
+        let (detail, time) = (metadata.value(&mut columns.pool), metadata.number() as i64);
+        columns.notes.push(Note { line, phase, name, detail, position: 0, time });
+    }
+    let (mut invoke_times, mut return_times) = (Vec::new(), Vec::new());
+    let mut back_to_back = Vec::new();
+    for mut record in sort_by_invocation(records) {
+        columns.function.push(record.function);
+        columns.outcome.push(record.outcome);
+        columns.line.push(record.line);
+        columns.invoke_time.push(record.begin);
+        columns.return_time.push(record.end);
+        back_to_back.push(record.back_to_back.into());
+        for column in [&mut columns.key, &mut columns.argument, &mut columns.result, &mut columns.process] {
+            column.push(record.values.value(&mut columns.pool));
+        }
+        if !record.values.unread.is_empty() {
+            let (begin, end) = record.values.interval();
+            invoke_times.push(begin);
+            return_times.push(end);
+        }
+    }
+    // Positions in the full history serve as times when computing positions within the partition.
+    recorder.sort();
+    if !by_time {
+        recorder.columns.invoke_time = invoke_times;
+        recorder.columns.return_time = return_times;
+    }
+    (recorder.columns, back_to_back)
 }

@@ -22,25 +22,35 @@ impl Sample {
     /// Keeps a row's record if it is the first of its kind, or the first with a different argument.
     pub fn add(&mut self, columns: &Columns, row: usize, record: &[u8]) {
         let (pool, argument, result) = (&columns.pool, columns.argument[row], columns.result[row]);
-        let [argument_pair, result_pair] =
-            [argument, result].map(|code| pair(pool, code).unwrap_or((NIL, code)));
+        let split = |code| pair(pool, code).unwrap_or((NIL, code));
+        let (argument_key, argument_value) = split(argument);
+        let (result_key, result_value) = split(result);
         let parts = [
             columns.process[row],
             columns.key[row],
             argument,
             result,
-            argument_pair.0,
-            argument_pair.1,
-            result_pair.1,
+            argument_key,
+            argument_value,
+            result_value,
         ];
-        let echoes =
-            u64::from(argument_pair.0 == result_pair.0) << 1 | u64::from(argument_pair.1 == result_pair.1);
+        // A row's kind packs its function, its outcome, which halves of the argument the result repeats, and
+        // the shape of each part.
+        let echoes = u64::from(argument_key == result_key) << 1 | u64::from(argument_value == result_value);
         let first = u64::from(columns.function[row]) << 4 | u64::from(columns.outcome[row]) << 2 | echoes;
         let kind = parts.iter().fold(first, |kind, &code| kind << 5 | u64::from(shape(pool, code)));
-        let number = argument_pair.1.min(COMPOUND_BASE);
+        let number = argument_value.min(COMPOUND_BASE);
         let is_new = match self.arguments.get_mut(&kind) {
-            Some(only) => only.take_if(|only| *only != number).is_some(),
-            None => self.arguments.insert(kind, Some(number)).is_none(),
+            Some(None) => false,
+            Some(Some(seen)) if *seen == number => false,
+            Some(seen) => {
+                *seen = None;
+                true
+            }
+            None => {
+                self.arguments.insert(kind, Some(number));
+                true
+            }
         };
         if is_new {
             write_bytes(&mut self.records, record);

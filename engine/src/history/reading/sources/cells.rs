@@ -117,8 +117,8 @@ impl ColumnBuilder {
     }
 
     fn flush(&mut self) {
-        let (mut pending, mut hashes) =
-            (std::mem::take(&mut self.pending), std::mem::take(&mut self.pending_hashes));
+        let mut pending = std::mem::take(&mut self.pending);
+        let mut hashes = std::mem::take(&mut self.pending_hashes);
         self.index.load_slots(&hashes);
         for ((kind, text), &hash) in pending.iter().zip(&hashes) {
             self.intern(hash, kind, text);

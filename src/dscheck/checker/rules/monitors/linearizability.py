@@ -1,6 +1,6 @@
 """The linearizability monitor: the set of possible configurations, computed by the engine.
 
-engine/src/model/monitors/linearizability.rs defines configurations and their transitions.
+engine/src/model/monitor.rs defines configurations and their transitions.
 """
 
 from __future__ import annotations

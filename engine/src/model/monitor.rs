@@ -9,9 +9,8 @@
 //! The effect of an event on a configuration is memoised, so an event costs one lookup per configuration.
 
 use std::collections::HashMap;
+use std::hash::Hash;
 use std::sync::Arc;
-
-use super::interner::ArcInterner;
 
 /// Sorted (client, id) pairs, where the id is an open operation or a prophecy of its result.
 pub type ClientMap = Vec<(u32, u32)>;
@@ -410,5 +409,37 @@ impl EpochSet {
 
     fn contains(&self, id: u32) -> bool {
         self.stamps.get(id as usize) == Some(&self.epoch)
+    }
+}
+
+/// A generic interner that assigns consecutive ids in order of first appearance.
+pub struct ArcInterner<T> {
+    ids: HashMap<Arc<T>, u32>,
+    items: Vec<Arc<T>>,
+}
+
+impl<T: Hash + Eq> ArcInterner<T> {
+    pub fn new() -> ArcInterner<T> {
+        ArcInterner { ids: HashMap::new(), items: Vec::new() }
+    }
+
+    pub fn len(&self) -> usize {
+        self.items.len()
+    }
+
+    /// Returns the id of an item, assigning one if it is new.
+    pub fn intern(&mut self, item: T) -> u32 {
+        if let Some(&id) = self.ids.get(&item) {
+            return id;
+        }
+        let id = self.items.len() as u32;
+        let item = Arc::new(item);
+        self.items.push(Arc::clone(&item));
+        self.ids.insert(item, id);
+        id
+    }
+
+    pub fn get(&self, id: u32) -> Arc<T> {
+        Arc::clone(&self.items[id as usize])
     }
 }

@@ -5,13 +5,10 @@
 //! which the store shares between states. Unused bits are zero, which is every slot's default value, so new
 //! slots can take free bits without changing the stored states.
 
-mod grouped;
-
-pub use grouped::{Grouping, NO_LEAF};
-
 use serde::{Deserialize, Serialize};
 
 use crate::model::rules::{Observation, RuleSet, Slot};
+use crate::util::records::Record;
 
 /// Flat states leave one bit free, so that no state equals the empty marker of `RecentRoots`.
 const FLAT_BITS: u32 = 63;
@@ -72,8 +69,8 @@ pub struct Layout {
     /// The number of slots before the search began.
     initial_slots: usize,
     /// The words that the initial slots occupy, rounded up to whole leaves; 0 if the layout is flat or was
-    /// built without later slots. If nonzero, later slots (mostly messages) go to the least used word. They vary
-    /// independently of the variables, so states share more leaves if the two are kept apart.
+    /// built without later slots. If nonzero, later slots (mostly messages) go to the least used word. They
+    /// vary independently of the variables, so states share more leaves if the two are kept apart.
     initial_words: usize,
     /// Whether the leaves of the slots were chosen by a `Grouping`.
     is_grouped: bool,
@@ -349,3 +346,69 @@ impl Layout {
         self.fields.iter().map(|field| field.get(words)).collect()
     }
 }
+
+/// The home of a slot that has none yet.
+pub const NO_LEAF: u32 = u32::MAX;
+
+/// An assignment of slots to leaves.
+#[derive(Default)]
+pub struct Grouping {
+    pub leaf_count: usize,
+    /// The leaf of each slot, or `NO_LEAF`.
+    pub homes: Vec<u32>,
+}
+
+impl Grouping {
+    pub fn serialize(&mut self, record: &mut Record) {
+        record.serialize_number(&mut self.leaf_count);
+        record.serialize_numbers(&mut self.homes);
+    }
+}
+
+impl Layout {
+    /// Returns the assignment of the slots that have bits.
+    pub fn grouping(&self) -> Grouping {
+        let home = |field: &Field| if field.mask == 0 { NO_LEAF } else { field.word / LEAF_WORDS as u32 };
+        Grouping { leaf_count: self.leaf_count(), homes: self.fields.iter().map(home).collect() }
+    }
+
+    /// Builds a layout for the same slots with this grouping, and as much spare capacity as fits.
+    pub fn regroup(&self, rules: &RuleSet, grouping: &Grouping) -> Option<Layout> {
+        let headrooms = [Headroom::Wide(8), Headroom::Wide(3), Headroom::OneValue, Headroom::Nothing];
+        headrooms.into_iter().find_map(|headroom| {
+            let mut layout = Layout::empty(grouping.leaf_count * LEAF_WORDS, headroom, self.initial_slots);
+            layout.is_grouped = true;
+            for (index, slot) in rules.slots.iter().enumerate() {
+                let field = match grouping.homes.get(index) {
+                    Some(&leaf) if leaf != NO_LEAF => {
+                        layout.allocate_in_leaf(field_width(slot, headroom), leaf as usize)?
+                    }
+                    _ => Field::default(),
+                };
+                layout
+                    .fields
+                    .push(Field { dependency_bit: dependency_bit(index, self.initial_slots), ..field });
+            }
+            (layout.extend(rules) != Fit::Outgrown).then_some(layout)
+        })
+    }
+
+    /// Allocates a field in the leaf of a slot that is written together with this one, or else in any leaf.
+    pub(super) fn allocate_near(&mut self, rules: &RuleSet, slot: u32, width: u32) -> Option<Field> {
+        let mut recent = rules.step_outcomes.order.iter().rev().take(RECENT_OUTCOMES);
+        let neighbour = recent.find_map(|&outcome| {
+            let written = rules.written_slots(outcome);
+            let mut fields = written.iter().filter_map(|&other| self.fields.get(other as usize));
+            fields.find(|field| field.mask != 0).copied().filter(|_| written.contains(&slot))
+        });
+        let preferred = neighbour.map(|field| field.word as usize / LEAF_WORDS);
+        preferred.into_iter().chain(0..self.leaf_count()).find_map(|leaf| self.allocate_in_leaf(width, leaf))
+    }
+
+    fn allocate_in_leaf(&mut self, width: u32, leaf: usize) -> Option<Field> {
+        (leaf * LEAF_WORDS..(leaf + 1) * LEAF_WORDS).find_map(|word| self.allocate_in_word(width, word))
+    }
+}
+
+/// The number of outcomes that are searched for the first write to a slot.
+const RECENT_OUTCOMES: usize = 256;
