@@ -229,9 +229,7 @@ impl ReadsFrom {
             // A compare-and-set cannot read its own write.
             let is_cas_read = columns.flags.get(access + 1).is_some_and(|flags| flags & CAS_WRITE != 0);
             let is_other_write = |write: u32| !is_cas_read || write as usize != access + 1;
-            if !self.duplicate_writers.is_empty()
-                && let Some(candidates) = self.duplicate_writers.get(&version)
-            {
+            if let Some(candidates) = self.duplicate_writers.get(&version) {
                 let candidates: Vec<u32> =
                     candidates.iter().copied().filter(|&write| is_other_write(write)).collect();
                 if candidates.len() > 1 {

@@ -210,12 +210,13 @@ impl SessionScan<'_> {
                     {
                         self.report(session, constraint, Vec::new(), Vec::new());
                     }
-                } else if let Some(&(last, prior)) = state.last_reads.get(&(key, writer_session))
-                    && constraint.later <= last
-                {
-                    let between = Constraint { earlier: last, prior, ..constraint };
-                    let cycle = if last == constraint.later { vec![constraint.prior] } else { Vec::new() };
-                    self.report(session, between, cycle, Vec::new());
+                } else if let Some(&(last, prior)) = state.last_reads.get(&(key, writer_session)) {
+                    if constraint.later <= last {
+                        let between = Constraint { earlier: last, prior, ..constraint };
+                        let cycle =
+                            if last == constraint.later { vec![constraint.prior] } else { Vec::new() };
+                        self.report(session, between, cycle, Vec::new());
+                    }
                 }
             }
         }

@@ -18,8 +18,7 @@ mod stuck;
 mod vacuity;
 
 pub use automaton::{Alphabet, Automaton, Transition};
-pub use fairness::Fairness;
-pub use fairness::Lasso;
+pub use fairness::{Fairness, Lasso};
 pub use graph::{Labels, StateGraph};
 pub use pending::Formula;
 pub use product::{AcceptedRun, Factors, Product};

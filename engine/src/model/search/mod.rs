@@ -39,7 +39,6 @@ pub use local::LocalBackend;
 pub use random_walks::RandomWalks;
 pub use refinement::Refinement;
 pub use report::{Report, Termination, TraceStep};
-pub use session::SearchOptions;
-pub use session::{Host, ModelRole, Progress, SearchError, Session};
+pub use session::{Host, ModelRole, Progress, SearchError, SearchOptions, Session};
 pub use space::StateSpace;
 pub use transitions::build_state_graph;

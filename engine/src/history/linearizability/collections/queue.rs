@@ -40,9 +40,8 @@ fn find_fifo_violation(values: &Values) -> Option<Verdict> {
                 latest = Some(before);
             }
         }
-        if let Some(latest) = latest
-            && value.first_observed.position < latest.take_window.from
-        {
+        let Some(latest) = latest else { continue };
+        if value.first_observed.position < latest.take_window.from {
             let observer = if latest.take == NONE { NONE } else { latest.last_observed.op_index };
             return Some(values.violation(
                 Rule::Overtaken,

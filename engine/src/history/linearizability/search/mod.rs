@@ -18,6 +18,5 @@ mod timeline;
 pub use columns::{OperationColumns, Operations, Projection};
 pub use objects::{check_objects, explain};
 pub use oracle::{SearchStop, SpecCallback, StepOracle};
-pub use sequential_consistency::ProgramOrders;
-pub use sequential_consistency::SequentialSearch;
+pub use sequential_consistency::{ProgramOrders, SequentialSearch};
 pub use step_cache::SpecStepCache;

@@ -15,5 +15,4 @@ mod sample;
 
 pub use buckets::{PartitionKey, Partitioner};
 pub use draining::Drain;
-pub use record::restore;
-pub use record::{cut, weight};
+pub use record::{cut, restore, weight};
