@@ -67,7 +67,10 @@ def index_classes() -> dict[str, str]:
 
 @cache
 def _index_released_classes() -> dict[str, str]:
-    """The same by former names. These come first, since a new name may be one that another model had."""
+    """Like `index_classes`, but a renamed class is listed under its former name.
+
+    `find` looks here first, because a class's new name may be the former name of a class of another model.
+    """
     return {
         list_class_names(cls)[-1]: model_name
         for model_name in names()

@@ -1,4 +1,9 @@
-"""Comparison of the state graphs of a model and a mutant, up to stuttering."""
+"""Comparison of the state graphs of a model and a mutant, up to stuttering.
+
+Each search numbers its slots and values in its own order, so their encoded states cannot be compared. States
+are therefore translated to cells, such as "s1.term is 2", whose numbering both graphs share. A lost state is
+one that the original reaches and the mutant does not.
+"""
 
 from __future__ import annotations
 
@@ -270,7 +275,7 @@ class Graph:
 
 
 class _Statement(NamedTuple):
-    """That a state has a cell, or with `is_default` that the cell's part has its default value."""
+    """A claim about a state: it has cell `number` or, with `is_default`, that part has its default value."""
 
     is_default: bool
     text: str
@@ -290,9 +295,10 @@ def describe_value(place: Place, value: Any, *, is_network: bool) -> str:
 
 
 def distinguish(lost: StateKey, others: Collection[StateKey], cells: Sequence[Cell]) -> tuple[str, ...]:
-    """Return a few statements about a state that are not all true of any other; none if that takes a monitor.
+    """Return a few statements that together are true of `lost`, and of none of the `others`.
 
-    Each statement is the one that leaves the fewest of the other states.
+    They are chosen greedily: each rules out as many of the remaining states as possible. The result is empty
+    if some state differs from `lost` only in a monitor or a view, which have no text.
     """
     own = {cells[number].part: number for number in lost}
     statements = []

@@ -204,7 +204,11 @@ class _Campaign:
             self._progress({**counts, "seconds": monotonic() - self._start})
 
     def _find_idle_properties(self) -> tuple[str, ...]:
-        """Return the properties that catch no mutant, even without the others, which may fail first."""
+        """Return the properties that catch no mutant.
+
+        A search stops at the first failing property, which may hide others. So the caught mutants are
+        searched again with only the properties that have caught nothing yet.
+        """
         report = self.build_report()
         idle = [name for name, count in report.catches.items() if not count]
         caught = [mutant.mutation.key for mutant in report.mutants if mutant.status == "caught"]

@@ -53,6 +53,7 @@ class Mutations:
         for function in step_code.functions:  # closures share their code
             self._functions.setdefault(function.__code__, []).append(function)
         self._looping: list[CodeType] = []
+        """The functions with a loop that a mutation might make endless. Their iterations are counted."""
         self._switch = Switch(model)
         patches = [*self._list_edits(), *self._list_volatile()]
         files = list(self.files)

@@ -146,7 +146,7 @@ def _force(condition: ast.expr, value: bool, description: str) -> Iterator[Edit]
     if isinstance(condition, ast.Constant):
         return
     replacement: ast.expr = ast.Constant(value)
-    if any(isinstance(part, ast.NamedExpr) for part in ast.walk(condition)):  # its names are still needed
+    if any(isinstance(part, ast.NamedExpr) for part in ast.walk(condition)):  # `:=` must still be run
         replacement = ast.Subscript(
             ast.Tuple([condition, replacement], ast.Load()), ast.Constant(1), ast.Load()
         )
@@ -165,7 +165,7 @@ def _change_comparison(node: ast.Compare) -> Iterator[Edit]:
     match node:
         case ast.Compare(left=left, ops=[op], comparators=[right]):
             is_left_count, is_right_count = (_called_name(side) in ("len", "sum") for side in (left, right))
-            # the same bound, relaxed by one; for `<` and `>` that is the change of the boundary above
+            # Relax the bound by one. For `<` and `>`, `_BOUNDARY` has done that already.
             if isinstance(op, ast.GtE) or (isinstance(op, ast.Eq) and is_left_count):
                 yield _shift_right_side(node, -1)
             elif isinstance(op, ast.LtE) or (isinstance(op, ast.Eq) and is_right_count):

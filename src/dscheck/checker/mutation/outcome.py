@@ -9,7 +9,7 @@ from dscheck.checker.traces.trace import Trace
 
 Status = Literal["caught", "raises", "loops", "unchanged", "survived", "undecided"]
 OPEN: Final = ("survived", "undecided")
-"""The statuses that need a better model, or a reason."""
+"""The statuses that the user must resolve, by a better model or with a `# survives:` comment."""
 
 
 @dataclass(frozen=True, kw_only=True)

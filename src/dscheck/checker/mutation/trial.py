@@ -99,7 +99,7 @@ class Trial:
             checked = [checked.name for checked in self.original.properties]
             options["properties"] = [name for name in task.properties if name in checked]
         elif advisory := list_advisory(self.model, self.original.request):
-            # Those that the original satisfies catch mutants too, for which they must be selected.
+            # An advisory property fails a search only if selected. Select those that the original satisfies.
             missed = set(advisory).intersection(self.original.unreached)
             options["properties"] = [one.name for one in self.original.properties if one.name not in missed]
         with plain_counterexamples(), skip_mistakes():

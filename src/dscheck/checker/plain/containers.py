@@ -27,7 +27,11 @@ Written = dict[Place, Any]
 Deferred = dict[Hashable, Callable[[], None]]
 """The functions that complete `Written` when the method has returned, each under a name."""
 Held = tuple[Any, Any]
-"""The result of `hold`: what a variable reads as after an assignment, and the built-in or plain container."""
+"""The result of `hold(value)`, which prepares the assignment of a whole container to a variable.
+
+The first item is what the variable reads as afterwards. The second is the built-in or plain container with
+its content.
+"""
 
 
 class Unsupported(ControlFlow):

@@ -227,7 +227,10 @@ class Group:
         self._rules.extend_group(self.number, slot.number)
 
     def next(self, after: int) -> Observation:
-        """Return the observation of 1 + the position of the first member from `after` on; 0 if none."""
+        """Return the observation that finds the first member at position `after` or later.
+
+        Its result is that member's position plus 1, which is the next `after`; or 0 if there is no member.
+        """
         if after not in self._next:
             number = self._rules.observe_next(self.number, after)
             self._next[after] = Observation(number, partial(self._find_member, after), self, after)

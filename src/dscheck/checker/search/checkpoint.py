@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
 
 SCHEMA: Final = CHECKPOINT.schema
-"""Time between checkpoints, and thus the most work that a crash can lose."""
 _ENCODING: Final = 2
 _MANIFEST_SHAPE: Final = {
     "search": dict,

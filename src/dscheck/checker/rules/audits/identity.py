@@ -1,10 +1,11 @@
 """The audit of models that apply `is` or `id` to records and other values.
 
-A state does not record whether two equal values are one object. So a search uses whichever object it saw
-first, and direct runs see other objects than tracked ones. The audit has two stages. It repeats some runs
-with all equal values shared, with none, and with the stored objects, to find a method that depends on that.
-If there is one, it searches again with the very objects that Python would have, and compares each run with
-the tracked one.
+A state does not record whether two equal values are one object, so `is` may give another result in a search
+than in plain Python. The audit has two stages.
+
+`find_dependent_method` repeats sampled runs three times: with all equal values as one object, with all as
+separate objects, and with the objects that the search stored. If the outcomes differ, `compare_with_python`
+searches again with exactly the objects that Python would have, and compares each run with the tracked one.
 """
 
 from __future__ import annotations
@@ -161,7 +162,7 @@ class IdentityAudit:
     def compare_with_python(self, budget: Budget) -> bool:
         """Search with Python's own objects; return whether that has covered all states and objects.
 
-        Equal states are distinct here if other values in them are one object.
+        Equal states count as distinct here if they differ in which of their values are one object.
 
         Raises:
             HiddenState: a tracked run has another outcome.

@@ -26,13 +26,17 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
 
 _FIRST_CREDIT, _CREDIT_PER_RUN, _COST_PER_OBJECT = 20_000, 20, 40
-"""The budget for comparisons, in elements: after every run at first, then about 1 % of the work."""
+"""Comparing objects with their snapshots is paid from a credit, counted in compared elements.
+
+The initial credit allows a comparison after every run. Once it is spent, comparisons take about 1 % of the
+work.
+"""
 _MAX_VERSIONS = 8
 _POLL_SECONDS = 0.001
 
 T = TypeVar("T")
 Version = dict[int, Any]
-"""The contents of the objects that differ from their first contents, by position."""
+"""The contents of the changed objects at one moment, by their index in `Surroundings._mutables`."""
 
 
 prepared: ContextVar[Surroundings | None] = ContextVar("prepared surroundings", default=None)

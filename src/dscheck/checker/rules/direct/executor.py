@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 _TIMING_STRIDE: Final = 32
+"""One query in this many is timed for the profiler."""
 
 
 class _Evaluators(dict[int, Callable[[], "DirectReply"]]):
@@ -60,7 +61,12 @@ class Executor:
         return [(slot, number) for slot, number in enumerate(self._run.encoded.numbers) if number]
 
     def answer(self, queries: list[DirectQuery]) -> list[DirectReply]:
-        """Return the reply for each tree of each query."""
+        """Return the reply for each tree of each query.
+
+        A query is (the slot changes from the previous query's state, the trees to run there, steps). Each
+        step is (its slot changes, the step properties to check on it). A reply is a leaf, or a list of
+        (picks, leaf) for a step with choices. An empty list declines.
+        """
         run = self._run
         self.timings.clear()
         run.encoded.add_new_slots()

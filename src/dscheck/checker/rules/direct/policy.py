@@ -92,7 +92,11 @@ class Policy:
     def plan(
         self, states: int, missed: Iterable[int], is_possible: bool
     ) -> tuple[list[bool], list[int]] | None:
-        """Return whether to learn each missed footprint, and the direct trees; None if nothing changes."""
+        """Plan one round of queries. `missed` has the tree of each query that no footprint covers.
+
+        Return whether each of these gets a tracked run, and the trees that run directly from now on. Return
+        None if all get tracked runs and the direct trees are the same as before.
+        """
         self._add_new_trees()
         is_possible &= self.mode != "off"
         credits = {

@@ -24,9 +24,12 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.slot_table import Slots
 
 MAX_FILTERS: Final = 512
-"""Per loop; with further operands it is unfiltered. Each filter is applied to every new member."""
+"""The most filters of one loop; with further operand values it runs unfiltered.
+
+There is a limit because every filter is applied to every new member of the collection.
+"""
 MAX_VIEWS: Final = 32
-"""The filters of a loop that may test a table's values. Each is applied to every new value."""
+"""Only this many filters of a loop also test a table's values, since each is applied to every new value."""
 
 
 class _AdmittedFilter(Filter):
@@ -63,7 +66,7 @@ class Loops:
         self._by_offset: dict[tuple[int, int, int], tuple[_Site | None, object]] = {}
         """By the ids of code and globals, and the offset. The second item keeps these objects alive."""
         self._by_target: dict[Hashable, _Site | None] = {}
-        """The offset that a frame reports for a loop can change when the interpreter specialises it."""
+        """The same sites by source position, since a loop's offset may change when Python specialises it."""
 
     def open(self, run: SlotRun, frame: FrameType) -> Loop | None:
         """Return the loop for which the frame is fetching an element; None if it cannot skip any."""

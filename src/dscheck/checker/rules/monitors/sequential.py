@@ -134,7 +134,11 @@ class SequentialConsistency(Monitor):
         self._numbers[identity] = number  # last, so that work interrupted by Ctrl-C is repeated
 
     def _has_order(self, clients: list[ClientHistory]) -> bool:
-        """Search for a legal order of the completed operations; the others may be included or left out."""
+        """Search for a legal order of the completed operations; the others may be included or left out.
+
+        A search node is (the number of ordered operations of each client, the abandoned operations not yet
+        used, the state of the specification).
+        """
         optional = frozenset(
             (index, number, abandoned)
             for index, history in enumerate(clients)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 DISABLED = -1
 """The leaf of a run whose guard failed."""
 FIRST_ERROR = -2
-"""The leaf of a run that raised exception number 0; that of exception k is k lower."""
+"""A run that raised exception number k has the leaf `FIRST_ERROR - k`."""
 
 NO_EFFECTS: Effects = ([], [])
 
@@ -23,6 +23,7 @@ class Footprint:
     """A run's observations and choices, and its outcome."""
 
     path: Path
+    """(observation, result) for each read, and (-number of options, pick) for each choice."""
     leaf: int
     effects: Effects
     run: TrackedRun

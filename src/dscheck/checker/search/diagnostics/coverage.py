@@ -61,7 +61,7 @@ def collect_goals(
 ) -> tuple[Goal, ...]:
     """Return all goals, or the selected ones.
 
-    A goal with parameters is reached if it holds for any of their values, so never if their range is empty.
+    A goal with parameters is reached if it holds for some arguments. With an empty range, it is unreached.
     """
     nearest: dict[str, tuple[int, int] | None] = {}  # the depth and number of a state; None if unknown
     for tree, index in report.reached:
