@@ -99,9 +99,10 @@ class Exploration:
         )
 
     def _prepare(self) -> None:
-        """Create a search with the present symmetry classes. Without any, return to a paused search.
+        """Create a search with the current symmetry classes; if none is left, resume any paused search.
 
-        Footprints are kept, unless there is a checkpoint: a resumed process starts without them too.
+        The footprints of an earlier attempt are normally kept. But a process that resumes a checkpoint starts
+        without footprints and must repeat the same queries, so with a checkpoint they are discarded.
         """
         reduction, is_used = self._reduction, self._system.has_symmetry or self._system.python_calls
         if reduction.has_failed or (self._checkpoint is not None and is_used):

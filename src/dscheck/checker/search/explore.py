@@ -55,7 +55,10 @@ _RESERVED: Final = [
     "layers",
     "progress",
 ]
-"""The original options. Never add one: that would break models with a parameter of its name."""
+"""A keyword that is both one of these options and a parameter of the model is a TypeError.
+
+Never add a name: that would break calls for models with such a parameter. See `model_parameters_first`.
+"""
 
 
 @interruptible

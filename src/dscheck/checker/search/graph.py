@@ -21,7 +21,7 @@ class StateGraph:
     """The states that a breadth-first search has stored, and the transitions between them."""
 
     def __init__(self, system: System, search: Search, states: int, merged: Collection[int] = ()) -> None:
-        """`merged` are the stored states for which a @view lets another one stand."""
+        """`merged` are the stored states that have the @view of an earlier one. The graph leaves them out."""
         self.system, self.search, self._states = system, search, states - len(merged)
         self._merged = merged
 

@@ -1,4 +1,9 @@
-"""Properties that a catalogue model has gained, and that a search leaves out to stay possible or correct."""
+"""Properties that a search leaves out, so that additions to a catalogue model do not break its users.
+
+A property that a catalogue model has gained is left out if it raises on a user's subclass, or if it would
+prevent `--symmetry on`. If it is advisory, it is also left out when a subclass violates it. A property that
+the user has selected is never left out.
+"""
 
 from __future__ import annotations
 

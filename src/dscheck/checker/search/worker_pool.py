@@ -1,4 +1,7 @@
-"""The worker pool of a distributed search. It only routes messages; the engine defines their content."""
+"""The worker pool of a distributed search. It only routes messages; the engine defines their content.
+
+Each state has one worker as its owner, which decides whether the state is new.
+"""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ _SYMBOLS = {"and": " & ", "or": " | "}
 
 
 def find_condition_trees(system: System, tree: int) -> dict[Atom, int]:
-    """Return the tree of each condition of a @temporal instance. They follow that of the instance."""
+    """Return the tree of each condition of a @temporal instance. They are numbered right after `tree`."""
     trees: dict[Atom, int] = {}
     for own in range(tree + 1, len(system.instances)):
         instance = system.instances[own]

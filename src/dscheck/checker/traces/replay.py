@@ -53,7 +53,7 @@ SAVED_SHAPE: Final = {
 }
 """The shape of the part of a saved result that a replay uses."""
 _RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
-"""The latest revision in each release whose results do not name theirs."""
+"""Results saved by these releases name no revision. This is the latest revision that each release had."""
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
 
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 _REPLAYED_STEPS: Final = 1_000
 """A loop is repeated for about this many steps, and at least twice."""
 _MAX_GROWTH: Final = 100
-"""It ends earlier once lists, tuples and the like have gained this many items, which slow down each step."""
+"""Large values slow down each step, so the repetition ends once containers have gained this many items."""
 _IGNORED_KINDS: Final = ("bound", "sometimes", COUNTED, "every_step")
 """The predicates in which states with the same view may differ."""
 
@@ -57,7 +57,7 @@ class ViewReplay:
         return self._follow(start, [(tree, self._observe(state)) for tree, _, state in steps])
 
     def repeats(self, cycle: Sequence[EngineStep]) -> bool:
-        """Return whether the steps after the first entry, which is their start, can be taken again and again.
+        """Return whether the steps of a cycle can be repeated. Its first entry holds only the start state.
 
         Each round must have the same steps, views and property values. The enabled steps, which decide
         fairness, are compared in rounds 2, 4, 8 and so on, and in the last.

@@ -26,7 +26,7 @@ _MIN_SUSPECT_SIZE: Final = 10
 """Sizes up to this are never reported, nor sizes up to the largest parameter, which may be their bound."""
 _MAX_EARLY_STATES: Final = 2_000
 _MAX_SAMPLE_SIZE: Final = 500
-"""Applies to the values of a variable, and to the members of a set."""
+"""At most this many values of a variable, or members of a set, are measured."""
 
 
 def find_growing(system: System, search: Search, levels: Sequence[int]) -> tuple[str, ...]:
@@ -71,7 +71,11 @@ def _measure_largest(system: System, places: Sequence[Place]) -> int:
 
 
 def _find_early_levels(levels: Sequence[int]) -> tuple[int, int]:
-    """Return the last early level, within the first three quarters, and the number of states up to it."""
+    """Return the last BFS level that counts as early, and the number of states up to it.
+
+    The early levels lie in the first three quarters of all levels, and have at most `_MAX_EARLY_STATES`
+    states together.
+    """
     counts = list(accumulate(levels))
     candidates = [
         (level, count)

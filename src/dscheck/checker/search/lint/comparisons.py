@@ -1,7 +1,7 @@
-"""Comparisons whose result is fixed by mistake.
+"""Comparisons that always have the same result by mistake, such as `role == "laeder"`.
 
-A value that is merely never reached is no mistake: many invariants say just that. It must also be excluded by
-an annotation, or be a string that occurs in comparisons only.
+Many invariants say that some value is never reached, so an unreached value alone is not reported. It must
+also be excluded by an annotation, or be a string that occurs nowhere but in comparisons.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ class Comparisons:
             return
         compared = f"{quote(subject)} is compared with {quote(other)}"
         if _excludes(annotation, value) or _has_other_class(annotation, other, method.infer(other)):
-            if (name, ast.dump(other)) not in self._assigned:  # as by a mutant
+            if (name, ast.dump(other)) not in self._assigned:  # a mutant may assign it on purpose
                 yield method.warn(other, f"{compared}, which {format_annotation(annotation)} excludes")
         elif isinstance(other, ast.Constant) and type(value) is str and value:
             is_state = name in self._variables or self._is_field(method, subject)
@@ -120,7 +120,7 @@ class Comparisons:
     def _is_never_produced(self, text: str) -> bool:
         if text in self._mentioned or text in self._reached:
             return False
-        return self._is_complete or self._reached <= self._mentioned  # otherwise strings are computed
+        return self._is_complete or self._reached <= self._mentioned  # or a step may compute it later
 
     @cached_property
     def _sources(self) -> list[SourceFile]:

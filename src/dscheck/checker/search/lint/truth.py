@@ -135,7 +135,7 @@ def _is_field_name(method: Method, name: str) -> bool:
 
 
 def _is_called(method: Method, function: ast.expr) -> bool:
-    """Return whether the same expression is called on its own condition, as an optional hook is."""
+    """Return whether a function is tested and then called, as in `if self.hook: self.hook()`."""
     text = ast.dump(function)
     tests = (node for node in method.nodes if isinstance(node, ast.If | ast.IfExp | ast.BoolOp))
     around = (inner for test in tests if function in ast.walk(test) for inner in ast.walk(test))

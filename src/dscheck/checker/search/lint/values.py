@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from dscheck.checker.search.diagnostics.coverage import StateStore
 
 _MAX_SCANNED_STATES: Final = 300_000
-"""The stored states in which the first step to a value is looked for."""
+"""At most this many stored states are scanned for the first step that leads to an excluded value."""
 _SMALL_SEARCH: Final[dict[str, Any]] = {"states": 5_000, "seconds": 2.0}
-"""The limits of the search for that step, after an engine that stores no single states."""
+"""Symbolic search and random walks store no paths, so a new search with these limits finds that step."""
 
 
 class Subject(NamedTuple):

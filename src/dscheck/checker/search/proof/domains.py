@@ -24,11 +24,11 @@ class Domains(dict[int, tuple[int, ...]]):
         self._seen = dict(self)
         self._rounds = self._added = 0
         self.is_closed = True
-        """False once the closure has been abandoned."""
+        """False once the domains have hit a limit. Steps may then write values outside them."""
 
     @property
     def is_check_due(self) -> bool:
-        """Whether to look for a counterexample now, since the closure may be slow: in rounds 2, 4, 8, ..."""
+        """Whether to look for a counterexample before the domains are complete: in rounds 2, 4, 8, ..."""
         return self._rounds > 1 and self._rounds.bit_count() == 1
 
     def has(self, slot: int, number: int) -> bool:

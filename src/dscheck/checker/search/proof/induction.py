@@ -109,7 +109,10 @@ class Induction:
         self._updates: dict[Rule, dict[int, dict[int, int]]] = {}
 
     def _exclude_if_false(self, tree: int, case: Case) -> None:
-        """Exclude a case in which an invariant is false. A false bound is excluded only by assumption."""
+        """Exclude the states of a case in which an invariant or a @bound is false.
+
+        For a bound, this applies only to the queries that assume `_within_bound`.
+        """
         if case.holds:
             return
         outside = negate(encode_cube(self._state, case.cube))

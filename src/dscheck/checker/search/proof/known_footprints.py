@@ -1,4 +1,7 @@
-"""Lazily learned footprints for proofs: one decision tree of observations per method instance."""
+"""Lazily learned footprints for proofs: one decision tree of observations per method instance.
+
+A cube is a list of observations with their results, and stands for all states that give these results.
+"""
 
 from __future__ import annotations
 

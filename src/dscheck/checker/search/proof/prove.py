@@ -47,7 +47,10 @@ if TYPE_CHECKING:
 _AUDIT_SAMPLE_SIZE: Final = 200
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
 _RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
-"""The original options. Never add one: that would break models with a parameter of its name."""
+"""A keyword that is both one of these options and a parameter of the model is a TypeError.
+
+Never add a name: that would break calls for models with such a parameter. See `model_parameters_first`.
+"""
 
 
 @interruptible

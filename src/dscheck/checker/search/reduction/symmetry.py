@@ -56,7 +56,7 @@ _MAX_CANDIDATES: Final = 2 * _MAX_CLASS_SIZE
 MIN_PERMUTATIONS: Final = 6
 """With fewer permutations, as of two nodes, the reduction saves little."""
 _MAX_COMPARISONS: Final = 400_000
-"""About half a second of comparing steps."""
+"""The engine verifies symmetry by comparing steps with their permutations. This many take half a second."""
 AUTO_THRESHOLD_STATES: Final = 200_000
 """With `symmetry="auto"`, the search restarts with reduction after this many states. Most end earlier."""
 MIN_RESUMED_STATES: Final = 1_000

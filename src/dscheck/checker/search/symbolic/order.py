@@ -37,7 +37,10 @@ def order_by_footprints(footprints: Iterable[Sequence[int]], slots: int) -> list
 
 
 def cluster_slots(edges: Edges, slots: int) -> list[int]:
-    """Order the slots by joining the pairs with the highest affinity first."""
+    """Order the slots by joining the pairs with the highest affinity first.
+
+    A row is an ordered cluster. Each slot starts in a row of its own, and a pair joins the rows of its slots.
+    """
     degrees = Counter(slot for edge in edges for slot in edge)
     affinity: dict[tuple[int, int], float] = defaultdict(float)
     for edge in edges:

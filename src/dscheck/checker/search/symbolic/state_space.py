@@ -20,7 +20,11 @@ _NODE_MEMORY_SHARE: Final = 0.3
 _DEFAULT_NODE_BYTES: Final = 1 << 33
 
 Hits = list[tuple[str, int, list[int], list[int]]]
-"""Results of probing a set: the kind (gap, violated, raised or reached), the tree, its picks, a state."""
+"""The results of probing a set, each as (kind, tree, picks, an example state).
+
+The kind is "gap" if no footprint covers the state, "violated" for a false invariant, "raised" for an
+exception, or "reached" for a true goal.
+"""
 
 
 class StateSpace:

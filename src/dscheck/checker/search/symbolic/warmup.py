@@ -16,7 +16,7 @@ _BATCH_WALKS, _WALK_LENGTH, _MAX_BATCHES = 50, 100, 100
 LARGE_BATCH_WALKS: Final = 1_000
 """The batch size once the symbolic search has become expensive."""
 _MIN_NEW_SHARE, _MAX_IDLE_BATCHES = 0.002, 3
-"""The walks stop after this many consecutive batches that add at most this share of new rules."""
+"""A batch is idle if it adds at most `_MIN_NEW_SHARE` to the rules. Enough in a row end the walks."""
 
 
 def warm_up(

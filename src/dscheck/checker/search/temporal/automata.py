@@ -26,7 +26,11 @@ class TooLarge(Exception):  # noqa: N818
 
 
 class Transition(NamedTuple):
-    """A transition as the engine takes it. Sets are bit masks."""
+    """A transition as the engine takes it.
+
+    `required` and `forbidden` are bit masks of the propositions that must be true and false. `postponed` is a
+    bit mask of the eventualities (`until` subformulas) that the transition leaves unmet.
+    """
 
     required: int
     forbidden: int
@@ -104,7 +108,7 @@ class _Tableau:
         self._nodes: list[_Node] = []
         self._covers: list[list[_Cover]] = []
         self._implied: list[int] = []
-        """For each node, the other nodes that each of its covers also covers."""
+        """For each node, a bit mask of the other nodes that are met whenever it is met."""
         self._eventualities = 0
         self._combinations = 0
 

@@ -33,7 +33,7 @@ class FormulaQuestion:
 
     violations: Automaton
     witnesses: Automaton | None
-    """Accepts the runs that meet the formula's premise. None if every run does, and there surely is one."""
+    """Accepts the runs that meet the formula's premise. None if it has none and no @bound cut the search."""
     is_complete: bool
     """Whether no @bound has cut the search, so that every path starts a fair run."""
     predicates: list[tuple[int, int]]
@@ -41,7 +41,7 @@ class FormulaQuestion:
     enabled: list[int]
     """For each tree, the propositions that are true if it is enabled; empty if there are none."""
     taken: list[int]
-    """The same for its being taken."""
+    """For each tree, the propositions that are true if it is taken; empty if there are none."""
 
 
 class FormulaEvidence(NamedTuple):
