@@ -38,7 +38,7 @@ class CallForm(Enum):
     ALL_ARGUMENTS = auto()
     WITHOUT_OPTIONS = auto()
     EITHER = auto()
-    """The trials do not show it."""
+    """The trials do not show which form the specification takes."""
 
 
 class _Arguments(tuple[Any, ...]):

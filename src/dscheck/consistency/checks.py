@@ -99,7 +99,8 @@ class HistoryChecks:
             return self._check_levels(self.requested)
         results = self._check_all()
         if self.history.final is not None and not self.history.ordered_in_time:
-            # without real time, the default level lets a final read come before any write
+            # Without real time, the default level may order a final read before all writes. So also check a
+            # level that puts the final reads last.
             level = _LEVELS_OF_FINAL_READS.get(self.datatype, "eventual")
             if all(result.level != level for result in results):
                 with suppress(DscheckError):  # it does not apply to the data type
@@ -146,7 +147,7 @@ class HistoryChecks:
         return self.check_variant(self._state.without(rows).decide(levels=(self.choose_default_level()[0],)))
 
     def check_variant(self, other: Interpretation) -> list[LevelResult]:
-        """Check another history within the same budget; return nothing if that is used up."""
+        """Check another history within the same budget; return no results if the budget is used up."""
         if not self._abort_reason:
             with suppress(LimitReached), enforce_limits(self._budget.seconds_left):
                 checks = HistoryChecks(other, self._budget)

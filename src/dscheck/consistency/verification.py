@@ -85,7 +85,7 @@ class Verification(Outcome):
     """The guesses, omissions and counts of the run. By default it is derived from the history."""
 
     def __post_init__(self) -> None:
-        """Let the account decide each level at which the checkers found no violation."""
+        """Add any node failures, complete the account, and turn "holds" into undecided if it has doubts."""
         if failures := self.history.metadata.node_failures:
             results = [result for result in self.level_results if result.level != CRASH_FREE]
             object.__setattr__(self, "level_results", (*results, report_node_failures(failures)))

@@ -84,7 +84,7 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
 
 
 def _suggest_remedy(errors: Sequence[str]) -> str:
-    """Name the option that declares these errors, if the word that it matches is their "not found" part."""
+    """Suggest the option `outcomes` for these errors, if the first word of each means "not found"."""
     matches = filter(None, map(_FIRST_WORD.match, errors))
     words = sorted({(match[1] or match[2] or "").strip().lower() for match in matches})
     are_specific = all(_DECLARABLE.fullmatch(word) and is_not_found_error(word) for word in words)
@@ -111,7 +111,8 @@ def is_named_like_a_read(function: str) -> bool:
 def with_raised_reading(history: History, rows: Sequence[int]) -> History:
     """Add the alternative reading in which these watched reads, which raised an exception, returned nil.
 
-    An exception in `no_effect` that a write has raised too is a rejection, unless its name says otherwise.
+    If a write that definitely failed raised the same exception, that exception is taken as a rejection rather
+    than "not found", unless its name says "not found".
     """
     if history.watched is None:
         return history
@@ -155,7 +156,7 @@ def find_not_found_rows(history: History) -> set[int]:
 
 
 def without_not_found(account: Account) -> Account:
-    """Return the account without the omission of such reads."""
+    """Return the account without the omission of the reads whose error may mean "not found"."""
     return replace(
         account, left_out=tuple(omission for omission in account.left_out if omission.reason != _REASON)
     )

@@ -34,7 +34,10 @@ from dscheck.histories.stored_readings import StoredSuspect, export_suspects, re
 from dscheck.histories.vocabulary import use_vocabulary
 
 _MAX_BUCKETS: Final = 1024
-"""Per pass. A billion operations give a million per bucket, and the write buffers take 64 MB."""
+"""The most buckets that one pass writes.
+
+A billion operations then give a million per bucket, and the write buffers take 64 MB.
+"""
 _HASH_RANGE: Final = (-(2**63), 2**63 - 1)
 
 
@@ -86,7 +89,10 @@ class Partition(NamedTuple):
 
 
 class Bucket(NamedTuple):
-    """A file of encoded operations, as the engine describes it after writing it."""
+    """A file of encoded operations, as the engine describes it after writing it.
+
+    `size` is its bytes on disk, and `weight` the estimated bytes of memory for its operations.
+    """
 
     path: Path
     size: int

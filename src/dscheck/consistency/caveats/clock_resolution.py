@@ -32,7 +32,7 @@ class Resolution:
     operations: int = 0
     instantaneous: int = 0
     tied: int = 0
-    """The number that begin at the time at which an operation of another client on their object ends."""
+    """Operations that begin exactly when another client's operation on the same object ends."""
     orders_clients: bool = False
     """Whether some operation precedes one of another client on the same object."""
     has_two_sequences: bool = False
@@ -124,7 +124,8 @@ def _count_tied(history: History) -> int:
         np.tile(history.key, 2), np.concatenate([history.invoke_time, history.return_time])
     )
     begins, ends = np.split(instants, 2)
-    # of the operations that end at the instant at which each one begins
+    # For each operation, take the operations on its key that end at the instant at which it begins: find
+    # their last completion, and their lowest and highest process.
     last_end = reduce_groups(np.maximum, history.returned, ends, at=begins)
     lowest = reduce_groups(np.minimum, history.process, ends, at=begins)
     highest = reduce_groups(np.maximum, history.process, ends, at=begins)
@@ -133,7 +134,11 @@ def _count_tied(history: History) -> int:
 
 
 def _orders_clients(history: History) -> bool:
-    """If two clients are ordered, one such pair has the object's first completion or its last invocation."""
+    """Whether some operation precedes another client's operation on the same object.
+
+    If there is such a pair, there is also one that includes the object's first completion or its last
+    invocation. So it suffices to compare each operation with those two.
+    """
     key = number_groups(history.key)
     first_end = reduce_groups(np.minimum, history.returned, key, at=key)
     last_begin = reduce_groups(np.maximum, history.invoked, key, at=key)

@@ -89,7 +89,7 @@ def mark_blank_transactions(history: History) -> Rows:
 
 
 def _is_side_effect_free(function: str) -> bool:
-    """Whether a function can explain no violation. A read may still show one."""
+    """Whether a function changes no data, so that ignoring its calls causes no false violation."""
     meaning = meanings([function]).get(function)
     return simplify_name(function) in _HARMLESS | _OTHER_READS or (
         meaning is not None and meaning.is_read_only

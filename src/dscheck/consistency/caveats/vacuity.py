@@ -66,7 +66,7 @@ class Activity:
     has_id_call: bool = False
     """Whether a successful call must return a new value, and takes none."""
     constrains_initial: bool = False
-    """Whether a read can be wrong whatever the initial value was. It is measured only if that is unknown."""
+    """Whether a read can be wrong whatever the initial value was. Measured only if that value is unknown."""
 
     # For built-in data types:
     has_successful_read: bool = False
@@ -214,7 +214,10 @@ def _measure_values(history: History, decisions: Decisions) -> Activity:
 
 
 def _constrains_initial(history: History, datatype: str) -> bool:
-    """Whether some key is read twice, or after a write. An update of a counter leaves its value open."""
+    """Whether some key is read twice, or after a write.
+
+    For a counter only the first case counts: an unknown value is still unknown after an update.
+    """
     if not len(history):
         return False
     accesses = _list_accesses(history, datatype, slice(0, len(history)), None)

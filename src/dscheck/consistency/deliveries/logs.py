@@ -497,7 +497,7 @@ class MissingRecords(NamedTuple):
     lost: dict[LogRecord, int]
     """Those that no final read has."""
     lagging: dict[LogRecord, int]
-    """Those that only some have."""
+    """Those that some final reads have, and others lack."""
 
 
 def compare_final_polls(

@@ -96,7 +96,11 @@ class QueueChecker:
         return unmatched
 
     def _find_final_empty_take(self, takes: Codes) -> int | None:
-        """Return the last removal that found the queue empty, if it is marked or none follows."""
+        """Return the take that shows that the queue was drained; None if there is none.
+
+        This is the last take that found the queue empty and is marked as final. Without such a mark, it is
+        the last take that found the queue empty, unless a later take removed an element.
+        """
         history = self._history
         empty = takes[history.result[takes] == NIL]
         if not len(empty):

@@ -64,9 +64,10 @@ def mark_log_operations(history: History) -> npt.NDArray[np.bool_]:
 
 
 def date_assignments(history: History) -> dict[tuple[int, str], int]:
-    """Map each poll's row and assigned partition to the row since which it has been assigned without a break.
+    """Map each (row of a poll, partition) to the row of the assign that gave the consumer that partition.
 
-    Maelstrom's client keeps its position in a partition that the next assign includes again.
+    Maelstrom's client keeps its position in a partition that the next assign includes again, so such a
+    repeated assign does not count.
     """
     assigned, since = dict[int, dict[str, int]](), dict[tuple[int, str], int]()
     is_assign = history.calls("assign")

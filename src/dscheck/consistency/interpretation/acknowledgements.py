@@ -48,7 +48,7 @@ def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
 
 
 RESULT_KINDS: Final = {name: list_result_kinds(name) for name in SPECIFICATIONS}
-"""The same for each built-in type. It is kept for its released name, `ANSWERS`."""
+"""`list_result_kinds` of each built-in type. It exists only for its released name, `ANSWERS`."""
 
 
 def normalise_results(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
@@ -153,7 +153,7 @@ class OtherPartitionResults(dict[str, list[object]]):
 
 
 def _get_other_results(history: History, function: str) -> list[Any]:
-    """Return one result of each kind that the function has in any partition; empty if in memory."""
+    """In an out-of-core check, return one example of each kind of the function's results; else nothing."""
     hint = history.hints.get("elsewhere")
     return list(hint.get(function, ())) if isinstance(hint, OtherPartitionResults) else []
 

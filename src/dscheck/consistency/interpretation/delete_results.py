@@ -15,7 +15,7 @@ from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.key_value import ABSENT, EXISTED, REMOVED, describes_key
 
 _GUESS: Final = Guess("results of delete", "whether the key existed")
-"""Made for results other than true and false: 0 may also be an exit status, and a value a revision."""
+"""Reported unless the results are Booleans: 0 may also be an exit status, and a value a revision."""
 
 
 def interpret_deletes(history: History) -> tuple[History, Codes]:
@@ -36,7 +36,7 @@ def interpret_deletes(history: History) -> tuple[History, Codes]:
         # Most results are values that were written, so a delete returns the value that it removed.
         meanings = [_interpret(value) if isinstance(value, bool) else (REMOVED, value) for value in values]
     elif None in meanings and not any(isinstance(value, bool | str) for value in values):
-        return history, rows[:0]  # 0 and 1 are no counts beside other numbers
+        return history, rows[:0]  # among other numbers, 0 and 1 are not counts of deleted keys
     new_codes = np.array([history.values.code(meaning) for meaning in meanings], np.int64)[inverse]
     rows, result = rows[new_codes != NIL], history.result.copy()
     result[rows] = new_codes[new_codes != NIL]
@@ -59,9 +59,9 @@ def _interpret(value: Any) -> str | None:
 def drop_uncertain_deletes(
     history: History, elsewhere: Container[Any]
 ) -> tuple[History, tuple[str, ...]] | None:
-    """Return the history without the results of deletes and a warning, unless their meaning is certain.
+    """Drop the results of deletes; return the new history and a warning, or None if nothing is uncertain.
 
-    It is certain if they are true and false, and some delete returned false.
+    Their meaning is certain if they are Booleans, and some delete returned false.
 
     Args:
         elsewhere: examples of their results in other partitions.

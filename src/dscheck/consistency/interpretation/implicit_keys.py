@@ -18,7 +18,7 @@ from dscheck.specifications.specification import Specification
 
 _NO_ARGUMENT: Final = (ArgumentKind.NONE, ArgumentKind.TOKEN)
 _SUMMARIES: Final = ("total", "zcard")
-"""Their types have lists as arguments, which no key can be split from."""
+"""Functions whose constant argument is never a key: their data types take lists that are not [key, value]."""
 _REMEDY: Final = "if it names an object, record it as `key`; otherwise leave it out"
 
 

@@ -162,9 +162,10 @@ def _declare_initial(state: Interpretation) -> Interpretation:
 
 
 def _move_values_to_results(state: Interpretation) -> Interpretation:
-    """A table's value column has the result of `take` in a queue, but may have its argument in a user's type.
+    """Turn the values that the table reader provisionally stored as arguments into results.
 
-    A table that was read before its data type was known lists such functions.
+    A table's value column holds the result of `take` for a queue, but may hold its argument for a user's
+    type. A reader that does not know the data type lists such functions in the hint `values_as_arguments`.
     """
     names = state.history.hints.get("values_as_arguments")
     if not isinstance(names, list | tuple) or has_undeclared_functions(state.decisions.model):
@@ -244,7 +245,11 @@ def _choose_datatype(state: Interpretation) -> Interpretation:
 
 
 def _name_for_checks(model: Specification) -> str:
-    """Keep a user's `step` from the checkers of some built-in types, which would not call it."""
+    """Return the name by which the checkers know a specification.
+
+    Some checkers are selected by the name of a built-in type, and never call `step`. So a user's type with
+    such a name and its own `step` gets another name.
+    """
     built_in = SPECIFICATIONS.get(model.name) if model.name in _CHECKED_BY_NAME else None
     is_namesake = built_in is not None and type(model).step is not built_in.step
     return f"user-defined {model.name}" if is_namesake else model.name
@@ -260,7 +265,10 @@ def _check_options(state: Interpretation) -> Interpretation:
 
 
 def _normalise_results(state: Interpretation) -> Interpretation:
-    """A counter with an unknown initial value can reach any number, so all may be its values."""
+    """Run `normalise_results`, unless the results may be values of a counter with an unknown initial value.
+
+    Such a counter can reach any number, so no result can be dismissed as unreachable.
+    """
     history, decisions = state.history, state.decisions
     if decisions.is_initial_unknown and decisions.datatype == "counter":
         rows = mark_updates_with_results(history)

@@ -27,7 +27,7 @@ _REMEDY: Final = "record true or false if it only tests the queue; otherwise use
 
 
 def drop_status_calls(history: History, specified: Collection[str] = ()) -> History:
-    """Leave these calls out of a queue's history, except those of the `specified` functions."""
+    """Remove the calls of `_STATUS_METHODS` from a queue's history, except the `specified` functions."""
     history = resolve_membership_tests(history, specified)
     names = sorted(_STATUS_METHODS.intersection(history.functions).difference(specified))
     others = (
@@ -56,16 +56,16 @@ def find_cleared_keys(history: History) -> list[int]:
 
 
 def _mark_clearing(history: History) -> npt.NDArray[np.bool_]:
-    """Return the calls of `empty` that may be commands: a test returns a Boolean."""
+    """Return the calls of `empty` that returned no Boolean, and so may have cleared the queue."""
     is_test = np.isin(history.result, [history.values.code(True), history.values.code(False)])
     rows: npt.NDArray[np.bool_] = history.calls("empty") & (history.outcome != FAIL) & ~is_test
     return rows
 
 
 def _mark_true_after_loss(history: History) -> npt.NDArray[np.bool_]:
-    """Return the calls of `empty` whose True may acknowledge a command.
+    """Return the calls of `empty` whose True may mean "cleared" rather than "is empty".
 
-    That needs an earlier element that was never taken, and that `empty` never returned False.
+    This is possible if an earlier element was never taken, and `empty` never returned False.
     """
     calls, ok = history.calls("empty"), history.outcome == OK
     rows: npt.NDArray[np.bool_] = calls & (history.result == history.values.code(True))
@@ -86,7 +86,7 @@ def _mark_true_after_loss(history: History) -> npt.NDArray[np.bool_]:
 
 
 def resolve_membership_tests(history: History, specified: Collection[str]) -> History:
-    """Make each test a set's `contains`, or a read that found no key; leave the others out.
+    """Turn each use of `in` into a set's `contains`, or a read that found no key; leave other uses out.
 
     Args:
         specified: the functions of the data type, if it was given as an object.

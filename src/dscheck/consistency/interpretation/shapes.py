@@ -45,7 +45,7 @@ def _check_arguments(history: History, specification: Specification, name: str, 
 
 
 def _mark_plainly_valid(history: History, codes: Codes, kind: ArgumentKind) -> npt.NDArray[np.bool_]:
-    """Return the arguments that need no decoding, for the kinds that long histories have."""
+    """Mark the arguments whose codes alone show that they are valid. This saves decoding long histories."""
     if kind is ArgumentKind.AMOUNT:
         return codes < COMPOUND
     is_valid = np.zeros(len(codes), np.bool_)

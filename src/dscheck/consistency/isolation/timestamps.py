@@ -1,9 +1,10 @@
 """Replay of transactions in the order of the database's start and commit timestamps, in O(n log n).
 
 After Chronos ("Online Timestamp-based Transactional Isolation Checking of Database Systems", ICDE 2025, arXiv
-2504.01477). This checks the database's claim that each transaction read at its start timestamp and wrote at
-its commit timestamp. If the claim holds, so does the level of the same name without `timestamped-`. If it
-does not, another order may still explain the history.
+2504.01477). This checks the database's claim that each transaction wrote at its commit timestamp, and read at
+its start timestamp (snapshot isolation) or at its commit timestamp (serializability). If the claim holds, so
+does the level of the same name without `timestamped-`. If the claim fails, another order may still explain
+the history.
 """
 
 from __future__ import annotations

@@ -41,7 +41,7 @@ class Prelude:
     """The operations that set the initial values."""
 
     groups: list[tuple[int, list[tuple[str, int]]]] = field(default_factory=list)
-    """A key with the function and the argument of concurrent calls. The groups follow each other."""
+    """Each group is a key and its concurrent calls, as (function, argument). The groups run in sequence."""
     evidence: dict[int, int] = field(default_factory=dict)
     """For some keys, the row that determines the initial value."""
     starts: dict[int, frozenset[Number]] = field(default_factory=dict)
@@ -135,9 +135,10 @@ def _iter_early(history: History, settles: Rows) -> Iterator[tuple[int, int, lis
 
 
 def _add_registers(history: History, write: str, likely: Prelude, complete: Prelude) -> None:
-    """A value that is seen before any write of it began must be the initial one.
+    """Add the writes of each register's possible initial values to the preludes.
 
-    If there is no such value, each value that an early operation saw is a candidate.
+    A value that is seen before any write of it began must be the initial one. If there is no such value, each
+    value that an early operation saw is a candidate.
     """
     code = history.values.code
     is_refused = history.calls("cas") & (history.result == code(False))
@@ -205,7 +206,10 @@ def _list_starts(value: Any, appended: Sequence[Any]) -> list[Any]:
 
 
 def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
-    """Each element is a Boolean register, which a read of the whole set observes too."""
+    """Add each set's possible initial elements to the preludes, treating each element as a Boolean register.
+
+    An element that may or may not have been present gets an add and a concurrent remove.
+    """
     code = history.values.code
     for key, horizon, operations in _iter_early(history, history.calls("read")):
         first_adds, first_ends = dict[int, int](), dict[int, int]()
@@ -237,7 +241,7 @@ def _add_sets(history: History, likely: Prelude, complete: Prelude) -> None:
 
 
 def _add_counters(history: History, prelude: Prelude) -> None:
-    """The candidates are the first observed value, minus the updates that may precede it."""
+    """Add each counter's candidates: its first observed value, minus the updates that may precede that."""
     for key, horizon, operations in _iter_early(history, history.calls("read") | (history.result != NIL)):
         first = next((one for one in operations if one.returned == horizon), None)
         if first is None or not (is_number(first.result) or first.result is None):
@@ -297,7 +301,8 @@ def _prepend(prelude: Prelude, history: History) -> History:
     }
     later = np.where(history.returned == NEVER, NEVER - shift, history.returned) + shift
     columns = list_columns(replace(history, invoked=history.invoked + shift, returned=later, watched=None))
-    for name, column in columns.items():  # elsewhere, 0 is the outcome OK and the line of the beginning
+    # A column that is not in `added` gets 0, which is the outcome OK, and the line for "the beginning".
+    for name, column in columns.items():
         columns[name] = np.concatenate([np.full(len(calls), added.get(name, 0), column.dtype), column])
     return replace(history, **columns, functions=functions, watched=None)
 
@@ -326,6 +331,6 @@ def _remove_prelude(anomaly: Anomaly, added: int, history: History, prelude: Pre
 
 
 def conclude(witness: Witness) -> Witness:
-    """Replace a checker's advice to declare an initial value."""
+    """Drop a checker's advice to declare an initial value, and state that no other value would help."""
     details = [text for text in witness.details if _DECLARE_ADVICE not in text]
     return replace(witness, details=(*details, "no other initial values make the level hold"))

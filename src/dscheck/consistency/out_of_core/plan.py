@@ -48,7 +48,7 @@ class PartitionPlan:
     may_cut: bool
     """Whether a key may be cut at a write. An option such as `ttl` can act across the cut."""
     may_have_workload: bool
-    """Whether a partition may still show that the workload is one with other levels."""
+    """Whether a partition may still reveal a Maelstrom workload, which needs more than linearizability."""
 
     @classmethod
     def from_sample(cls, partitioned: PartitionedHistory, request: Request) -> PartitionPlan:

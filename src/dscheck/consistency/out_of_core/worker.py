@@ -120,7 +120,8 @@ def _check_agreement(plan: PartitionPlan, recorded: History) -> None:
 def _break_ties_by_line(history: History, back_to_back: npt.NDArray[np.bool_]) -> History:
     """Order back-to-back invocations last within their instant, by line number.
 
-    Linearizability is local only if all keys share one order of events, and all partitions agree on this one.
+    Keys can be checked separately only if all of them use the same order of events. Line numbers give an
+    order on which all partitions agree.
     """
     is_instantaneous = back_to_back & (history.invoke_time == history.return_time)
     late = np.concatenate([back_to_back, is_instantaneous])

@@ -98,6 +98,6 @@ def _are_implied_violations(levels: Iterable[str], violated: Collection[str]) ->
 
 
 def _is_close(rows: Sequence[int], anomaly: Anomaly) -> bool:
-    """Whether `rows` and the witness contain one another, with at most a factor of two in size."""
+    """Whether one of `rows` and the witness contains the other, and is at most twice as large."""
     smaller, larger = sorted((set(rows), set(anomaly.witness.operations)), key=len)
     return smaller <= larger and len(larger) <= 2 * len(smaller)

@@ -17,7 +17,7 @@ from dscheck.histories.values import ATOM, COMPOUND, NIL
 
 
 class Lists:
-    """Chooses for each key the code of a list. Without a choice, it is empty."""
+    """Proposes initial lists, as a map from key code to list code. A key that is not in it starts empty."""
 
     initial: Any = None
 

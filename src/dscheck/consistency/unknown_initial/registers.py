@@ -44,7 +44,10 @@ class _Rank(IntEnum):
 
 
 class Registers:
-    """Chooses for each key the code of a value. Without a choice, it is one that no operation has."""
+    """Proposes initial values, as a map from key code to value code.
+
+    A key that is not in the map starts with a value that no operation reads or writes.
+    """
 
     initial: Any = UNSEEN
 
@@ -62,7 +65,7 @@ class Registers:
         )
         """The likeliest initial value of each key that has one."""
         self.forced = {key: self.likely[key] for key in seen.key[rank == _Rank.NEVER_WRITTEN].tolist()}
-        """A value that no operation tried to write must be the initial one."""
+        """The keys with a certain initial value: it was observed, but no operation tried to write it."""
 
     def list_choices(self, part: History, key: int) -> list[int]:
         """Return the initial values of a key that make a difference to a part of the history."""

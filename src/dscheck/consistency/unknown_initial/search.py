@@ -136,7 +136,7 @@ class _Search:
     def _try_choices(
         self, part: History, keys: Collection[int], chosen: _Choice, level: str
     ) -> tuple[Verdict, _Choice]:
-        """Return whether the level holds on the part for some initial values of its keys, and those."""
+        """Try each choice of initial values on the part. Return the verdict, and the choice if it holds."""
         ordered, verdict = sorted(keys), Verdict.VIOLATED
         choices = product(*(self.candidates.list_choices(part, key) for key in ordered))
         for count, values in enumerate(choices):

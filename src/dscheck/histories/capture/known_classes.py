@@ -23,7 +23,7 @@ INITIAL_ENTRY: Final = "(initial entry)"
 
 
 def infer_header(target: Any) -> dict[str, Any]:
-    """Return the header fields that follow from an object. A subclass may behave differently, so has none."""
+    """Return the header fields that follow from an object; none for a subclass, which may act otherwise."""
     cls = type(target)
     header: dict[str, Any] = {}
     if cls is _thread.RLock:

@@ -198,7 +198,11 @@ def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray
 def _resolve_outcomes(
     history: History, effects: dict[int, dict[str, Effect]], *, starts_empty: bool
 ) -> tuple[History, set[int]]:
-    """Settle the calls that depend on whether their key existed. Return also those that stay unclear."""
+    """Decide the outcomes of conditional writes, and the results of reads with a default.
+
+    Both depend on whether the key existed. Returns the history, and the rows of the conditional writes for
+    which that remains unknown.
+    """
     conditions: dict[int, bool] = {}  # for each conditional write, whether its key must exist
     defaults: set[int] = set()  # the reads that returned their default, which may also be a stored value
     for row, call in iter_watched(history):
@@ -257,7 +261,7 @@ def _find_presence(
     *,
     starts_empty: bool,
 ) -> tuple[npt.NDArray[np.bool_], npt.NDArray[np.bool_]]:
-    """Return for each operation on one key whether the key may exist at its turn, and whether it may not."""
+    """Return two masks over one key's `rows`: the key may exist just before the row; it may be absent."""
     writes = rows[~changes_nothing[rows]]
     if not history.ordered_in_time or not (creates[writes] | deletes[writes]).all():
         return np.ones(len(rows), np.bool_), np.ones(len(rows), np.bool_)

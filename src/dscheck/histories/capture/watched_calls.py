@@ -111,7 +111,7 @@ class CallScanner:
 
     def __init__(self) -> None:
         self.calls: list[WatchedCall] = []
-        """The distinct ones."""
+        """The distinct calls found so far."""
         self._numbers: dict[str, int] = {}
         self._lines, self._indices = array("q"), array("i")
         self._pending: dict[str, tuple[int, dict[str, Any]]] = {}
@@ -173,7 +173,7 @@ class CallScanner:
 
 
 def iter_watched(history: History) -> Iterator[tuple[int, WatchedCall]]:
-    """Yield the rows that have details, with them."""
+    """Yield (row, call) for each row that has a `WatchedCall`."""
     if history.watched is not None:
         yield from ((row, call) for row, call in enumerate(history.watched.tolist()) if call)
 

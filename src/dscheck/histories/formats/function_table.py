@@ -14,8 +14,8 @@ _JEPSEN_TYPES: Final = ("cas-register", "kv", "queue", "stack")
 class FunctionTable(NamedTuple):
     """Names of functions by property.
 
-    The last two lists make a reader drop recorded values before the data type is known. They have no
-    synonyms, which a user's specification may define otherwise.
+    `jepsen_reads` and `echoing` make a reader drop recorded values before the data type is known. A user's
+    specification may give a synonym another meaning, so these two lists contain no synonyms.
     """
 
     without_argument: list[str]

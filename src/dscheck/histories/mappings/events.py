@@ -20,7 +20,7 @@ class Pairing(NamedTuple):
     first: list[int]
     last: list[int]
     is_timed: bool
-    """If not, the times of the operations are the indices of their items."""
+    """Whether the items have times. If not, the times of the operations are the indices of their items."""
 
 
 def pair_events(items: Sequence[Item], lines: Sequence[int]) -> Pairing:

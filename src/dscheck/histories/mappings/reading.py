@@ -73,7 +73,11 @@ class Items:
         self._parts: dict[str, list[Sequence[Any]]] = {role: [] for role in _DEFAULTS}
         """The cells of the first operations, by role and batch."""
         self._objects: list[Item] = []
-        """The items from the first batch on that has an event, or an operation that may still change."""
+        """The remaining items, as objects.
+
+        Once a batch has an event, or an operation that the mapping may still change, that batch and all later
+        ones are kept here.
+        """
 
     def add(self, batch: list[Item]) -> None:
         """Add the next items, and note the records in their values as read."""

@@ -30,7 +30,7 @@ class Syntax(NamedTuple):
     start: re.Pattern[bytes]
     """The beginning of an object after a prefix."""
     own_line: re.Pattern[bytes]
-    """The beginning of a line that is the reader's to parse: an object, a list, or a part of one."""
+    """The beginning of a line that is passed to the reader unchanged: an object, a list, or a part of one."""
 
 
 JSON: Final = Syntax(

@@ -20,7 +20,7 @@ Codes = npt.NDArray[np.int32]
 Mask = npt.NDArray[np.bool_]
 
 _EXACT_TYPES: Final = {str, int, bytes, type(None)}
-"""Cells of these types are equal only if they are the same."""
+"""Cells of these types can be dictionary keys as they are. Others cannot: 1.0 and True both equal 1."""
 _NO_INTEGER: Final = -(2**63)
 """The engine's value for a cell that is not an integer."""
 

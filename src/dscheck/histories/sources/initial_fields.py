@@ -25,7 +25,7 @@ _INITIAL_NAME: Final = re.compile(
 def with_initial_fields(
     history: History, documents: Sequence[Mapping[str, Any]], ignored: Collection[str] = ()
 ) -> History:
-    """Apply a number called `initial`, and let any other field that may have initial values be a suspect.
+    """Use an integer field `initial` as the initial value. Other fields that may hold one become suspects.
 
     Args:
         documents: for each file, the fields beside its operations.

@@ -74,8 +74,8 @@ class ReadOptions(NamedTuple):
 class RecordReader:
     """One pass over a file, or over records from Python.
 
-    A record's number is its line, or else one more than that of the record before it, if that is higher. The
-    records of a single JSON value are therefore numbered from 1.
+    A record is numbered by its line. If that would not exceed the previous record's number, it gets the next
+    number instead. The records of a single JSON value are therefore numbered from 1.
     """
 
     def __init__(self, name: str, source: Path | Sequence[Any], options: ReadOptions) -> None:

@@ -114,7 +114,7 @@ def _name_columns(headers: Sequence[str]) -> list[str]:
 
 
 _FIELDS: Final = ("#Fields:", "#fields\t")
-"""The second is Zeek's."""
+"""The directive that names the fields, in a W3C log and in a Zeek log."""
 _W3C_CELL: Final = re.compile(r'"((?:[^"]|"")*+)"(?!\S)|(\S++)')
 _RULE: Final = re.compile(r"-++(?: ++-++)++\s*+")
 

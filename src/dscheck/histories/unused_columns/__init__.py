@@ -63,7 +63,7 @@ _DETECTORS_OF_DERIVED: Final = (
     parameters.find_options_in_text,
     parameters.find_default,
 )
-"""Those that apply even if the column follows from the operations or their order."""
+"""The detectors that apply even if the column follows from the operations or their order."""
 
 
 def with_unused_columns(

@@ -16,7 +16,7 @@ from dscheck.histories.unused_columns.ties import Tie
 
 _DURATION: Final = re.compile(r"(pt)?([0-9.]+ ?([nuµμm]?s|m|h))+")
 _MANY_STEPS: Final = 8
-"""A size or a latency may rise fewer times in a row by chance."""
+"""A size or a latency counts as a clock only with this many steps in one direction; fewer may be chance."""
 
 
 def find_time(sample: Sample, topic: Topic) -> Iterator[Tie]:

@@ -214,7 +214,7 @@ def _select_errors(sample: Sample) -> set[str]:
 
 
 def _restates_result(row: Row) -> bool:
-    """Return whether the history already says it: nothing was found, or a write was refused."""
+    """Return whether the status code only repeats the result: nothing was found, or a write was refused."""
     call = row.call
     if call.is_read:
         return call.is_negative and row.cell in _NOT_FOUND

@@ -35,7 +35,7 @@ _QUERY_PARAMETER: Final = re.compile(r"[?&]([a-z][\w-]*)(?:=([^&\s]*))?")
 _SEVERAL: Final = 5
 """This many rows make a pattern, and a column of options has at most this many distinct cells."""
 _UNLIKELY: Final = 0.2
-"""Fewer rows make a pattern if the chance of a coincidence is below this."""
+"""Fewer than `_SEVERAL` rows make a pattern too, if the chance of a coincidence is below this."""
 _VARIED: Final = 3
 """With fewer distinct numbers, a count of retries could fit as the amount by coincidence."""
 

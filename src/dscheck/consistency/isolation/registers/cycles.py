@@ -129,9 +129,11 @@ def build_anomaly_from_cases(
 def _choose_mildest_name(
     names: Sequence[tuple[str, str]], outcome: _engine.StrongLevelReport | _engine.WeakLevelReport
 ) -> tuple[str, str]:
-    """Return the names of the possible anomaly that violates only levels that all the others violate too.
+    """Return the formal and the common name of the mildest anomaly that the proof allows.
 
-    The possibilities include the anomalies that would result from choosing another writer.
+    The candidates are `names`, and the anomalies that would result from choosing an excluded writer. One is
+    the mildest if each level that it violates is also violated by every other candidate. If there is no such
+    candidate, the result is CONTRADICTION.
     """
     candidates = dict.fromkeys(names)
     for reader, _, blocker, is_real_time, _ in outcome.excluded_writers:

@@ -1,4 +1,8 @@
-"""Rules and explanations for queues, stacks, priority queues and bags with unique values."""
+"""Rules and explanations for queues, stacks, priority queues and bags with unique values.
+
+The engine reports a violation as the number of a *rule*, and a reason why its algorithm does not apply as the
+number of an *obstacle*. The `_explain_*` function for that number gets the rows that the engine cites.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Rules and explanations for registers whose observed values were each written once (the zone algorithm)."""
+"""Rules and explanations for registers whose observed values were each written once (the zone algorithm).
+
+Among the write and the reads of one value, take the first completion and the last invocation. The period
+between them is the value's *zone*. If the completion comes first, the register must hold the value
+throughout.
+"""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ _Conflict = tuple[int, int, str]
 
 
 def _find_duplicate(history: History, rows: Codes, results: Codes) -> _Conflict | None:
-    """Find the first two operations with the same result; `results` has a number for each row's."""
+    """Find the first two operations with the same result. `results` is parallel to `rows`."""
     order = np.lexsort((history.returned[rows], results))
     rows, results = rows[order], results[order]
     same = np.flatnonzero(results[1:] == results[:-1])
@@ -35,7 +35,8 @@ def _find_duplicate(history: History, rows: Codes, results: Codes) -> _Conflict 
 def _find_decrease(history: History, rows: Codes, ranks: Mapping[int, int]) -> _Conflict | None:
     """Find the first operation whose result is too small for one that completed before it was invoked.
 
-    The results determine the linearization order, except among reads of the same number. If that order
+    The results determine the linearization order, except among reads of the same number. In `order_key`, the
+    update that returned the result of rank r has 2r, and the reads of that result have 2r + 1. If this order
     contradicts real time, it does so for some pair of operations.
     """
     order_key = 2 * np.array([ranks[code] for code in history.result[rows].tolist()], np.int64)

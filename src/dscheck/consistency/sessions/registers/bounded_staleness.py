@@ -53,7 +53,15 @@ class _KeyBounds(NamedTuple):
     lower: int
     upper: int
     proof: str
-    """The kind of proof of the lower bound."""
+    """The engine's kind of proof of the lower bound.
+
+    - "later": real time orders a newer version after the one that a read saw.
+    - "many": real time puts several versions between a read and the write that it saw.
+    - "known": the recorded version order shows the lag.
+    - "either": whichever of two writes came last, some read is stale.
+    - "orders": there is no small proof.
+    - "future": a read completed before its write began.
+    """
     versions: Sequence[_Version]
     """The versions in that proof, the stale one first."""
 

@@ -47,7 +47,7 @@ class _Step(NamedTuple):
     earlier: int
     later: int
     read: int = -1
-    """The read that shows their order, if that needs one."""
+    """The read that shows their order; -1 if no read is needed to show it."""
 
 
 def check_level(

@@ -126,7 +126,7 @@ def _find_superseded_version(
     sources: IntArray,
     keys_read_initial: IntArray,
 ) -> tuple[int, int] | None:
-    """Find a finally read version and a write that certainly follows it.
+    """Find a version that a final read returned, and a write that certainly follows that version.
 
     Indeterminate writes count only if they were read.
     """

@@ -18,7 +18,10 @@ class FinalReads:
     count: int
     """The number of reads that should contain every element."""
     incomplete: tuple[tuple[SetRead, int], ...]
-    """Those that do not, with the bits that they lack. Without a time bound, only the last or marked ones."""
+    """The reads that lack elements, each with the bits that it lacks.
+
+    Without a time bound, only the reads that are marked as final count, or else each process's last reads.
+    """
 
 
 def find_final_reads(changes: SetChanges, reads: Sequence[SetRead], time: int | None) -> FinalReads:

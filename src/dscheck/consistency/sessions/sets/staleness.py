@@ -38,7 +38,7 @@ class Inversion:
     """An operation that must precede another, but began after that one completed."""
 
     lag: int
-    """Nanoseconds between that completion and its start; at least 1."""
+    """Nanoseconds from the other operation's completion to this operation's start; at least 1."""
     row: int
     completed_row: int
     """The row of the other operation."""

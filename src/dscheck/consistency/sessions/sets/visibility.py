@@ -251,7 +251,7 @@ class Removals:
         return self._additions_by_removal[removal]
 
     def iter_implied_changes(self, visible: int, maybe_removed: int) -> Iterator[tuple[int, ...]]:
-        """Yield groups of changes, of which one each must also be visible.
+        """Yield groups of changes. Given `visible`, at least one change of each group must be visible too.
 
         A visible removal implies the acknowledged additions of its element, and a visible addition of an
         absent element implies one of its removals.

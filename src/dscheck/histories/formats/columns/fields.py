@@ -21,9 +21,9 @@ from dscheck.histories.sources.column import Column, Mask
 Rows = npt.NDArray[np.intp]
 
 _MAX_EXAMINED: Final = 2000
-"""Of a column with more distinct cells, such as ids or times, only words and frequent cells are decoded."""
+"""If a column has more distinct cells (ids, times), only its messages and frequent cells are decoded."""
 _OTHER: Final = "#"
-"""The word that stands for each of the remaining cells."""
+"""The placeholder for the cells of such a column that are not decoded."""
 _IDENTIFIER: Final = re.compile(r"(?!.*([a-z]{2} | [a-z]{2})).*[0-9].*|\S{16,}", re.DOTALL)
 """An id, a number or a date, as opposed to a word or a message."""
 
@@ -91,7 +91,7 @@ class Field:
 
     @cached_property
     def non_integers(self) -> list[Any]:
-        """The other distinct cells."""
+        """The distinct cells that are not integers."""
         is_integer, _ = self.integers
         codes = np.flatnonzero(~is_integer).tolist()
         distinct = self.cells.distinct

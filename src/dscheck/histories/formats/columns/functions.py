@@ -34,7 +34,7 @@ STEPS: Final = {
 } | {kind: kind for kind in MICRO_KINDS}
 """The kind of micro-operation that each name stands for inside a transaction."""
 _LETTERS: Final = {"r": "read", "w": "write"}
-"""Every data type that has one of these letters also has its word."""
+"""Abbreviations that are safe to expand: every data type that accepts the letter also accepts the word."""
 _ALWAYS_RETURNING: Final = split_words(
     "read get load dequeue pop peek poll pop_front pop_back receive consume members elements shift "
     "peek_front peek_back try_lock trylock try_acquire tryacquire acquire lock"
@@ -94,7 +94,7 @@ class Functions:
 
 
 def returns_value(function: Function) -> bool:
-    """Return whether a row of this function says nothing but its result."""
+    """Return whether a shared value column holds this function's result, and the check needs that result."""
     return function.needs_result and function.value_is_result
 
 

@@ -286,7 +286,7 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
 
 
 def strip_units(mapping: Mapping[str, str], headers: Sequence[str]) -> dict[str, str]:
-    """Return the header that the mapping names for each role: `took` for `took:ms`, unless that is one."""
+    """Return the header for each role: `took` for `took:ms`, unless a column is really called `took:ms`."""
     present = {header.strip() for header in headers}
     names = dict(mapping)
     for role, name in mapping.items():
@@ -301,7 +301,10 @@ def _find_suffixed_times(
     candidates: Mapping[str, list[int]],
     unmapped: Sequence[tuple[str | None, int]],
 ) -> dict[str, list[int]]:
-    """Return the candidates for a missing time with headers such as `started_at`, if they give intervals."""
+    """Return the columns such as `started_at` that may fill a missing role invoked or returned.
+
+    They count only if the table then has two of invoked, returned and duration.
+    """
     stems = {
         index: _TIME_SUFFIX.sub("", _normalise_header(headers[index]))
         for role, index in unmapped

@@ -57,7 +57,10 @@ class Table:
     ignored: Mapping[str, Column] = field(default_factory=dict)
     """The columns that the user has declared harmless. They are not among `columns`."""
     is_exact: bool = False
-    """Whether a mapping made it: all roles are given, and values, keys and processes are Python values."""
+    """Whether a user's mapping function made the table.
+
+    If so, all roles are given, and values, keys and processes are Python values that need no parsing.
+    """
 
     @classmethod
     @aliases.keywords({"wanted": "mapping"})

@@ -70,7 +70,7 @@ class Request(NamedTuple):
     end: int
     line: int
     is_answered: bool
-    """If not, it may or may not have taken effect."""
+    """Whether it got a complete response. If not, it may or may not have taken effect."""
     revision: int
     """The revision in the response; 0 if it has none."""
     conditions: tuple[Condition, ...]

@@ -182,7 +182,7 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
 
 
 def _score_event(field: Field, guesses: Guesses) -> int:
-    """Return the number of its distinct texts, if about as many mark a return as an invocation."""
+    """Score a field by its number of event words; 0 unless it marks about as many returns as invocations."""
     if len(set(field.texts)) > MAX_WORDS:
         return 0
     calls, returns = _split_event_words(field, guesses)

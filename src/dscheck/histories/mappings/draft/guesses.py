@@ -20,7 +20,7 @@ class Condition(NamedTuple):
     function: str
     field: Field
     is_expected_value: bool
-    """Otherwise the write requires that the key is absent."""
+    """Whether the field holds the expected value. If not, it says that the key must be absent."""
     result: Field | None
 
 
@@ -29,7 +29,7 @@ class Reply(NamedTuple):
 
     field: Field
     marker: Field
-    """The field that distinguishes them: a log level, or else the same one."""
+    """The field that distinguishes errors from results: a log level, or else `field` itself."""
     failures: list[str]
     """The texts of the marker in the records of errors."""
 
@@ -73,7 +73,7 @@ class Guesses:
     """For each operation, the record with its result: the same one, unless the records are events."""
     units: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Source] = field(default_factory=dict)
-    """By function."""
+    """The source of each function's argument."""
     results: dict[str, Field] = field(default_factory=dict)
     condition: Condition | None = None
     reply: Reply | None = None

@@ -37,7 +37,7 @@ _CLIENT_WORDS: Final = split_words("client thread worker session conn connection
 _ADDRESS_WORDS: Final = split_words("addr address ip remote peer pid user process")
 _ROLE_WORDS: Final = {"invoked": START_WORDS, "returned": END_WORDS}
 _MAX_CONCURRENCY: Final = 64
-"""Durations in a unit that would make more operations run at once, on average, are in a smaller one."""
+"""A unit for durations is implausible if it makes more operations than this run at once, on average."""
 _MAX_OVERLAP: Final = 0.05
 """Clients count as sequential if a smaller share of their calls overlap."""
 _MIN_BUSY: Final = 0.3
@@ -59,7 +59,7 @@ class _Intervals(NamedTuple):
     series: dict[str, Series]
     """By role: two of invoked, returned and duration."""
     units: dict[str, str]
-    """By the option of `mapping`."""
+    """The values for the options `time_unit` and `duration_unit` of `@mapping`."""
     starts: Numbers
     spans: Numbers
     """The durations. They are kept, since a difference of two dates has a rounding error."""
@@ -247,7 +247,8 @@ def _is_evidence(field: Field, groups: Groups) -> bool:
 def _guess_process(guesses: Guesses, groups: Groups, intervals: _Intervals | None) -> None:
     """Find the field that names the client. It matters for locks, and for the levels without real time."""
     rows = guesses.calls
-    # that the calls of one client do not overlap is evidence only if many other calls do
+    # If hardly any calls overlap, every field looks like a sequential client. So that counts as evidence only
+    # in a log with many overlaps.
     is_concurrent = (
         intervals is not None and _share_overlapping(intervals, np.zeros(len(rows), np.intp)) > 0.3
     )

@@ -15,11 +15,11 @@ from dscheck.specifications.functions import Effect
 _KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition doc pk")
 _MOSTLY: Final = 0.95
 _MANY_READS: Final = 8
-"""Fewer may share a field with their writes by chance."""
+"""Fewer reads than this may share a field with their writes by chance."""
 
 
 def guess_key(guesses: Guesses) -> None:
-    """Find a key that is not named so. Without it, correct operations on several objects look wrong."""
+    """Find a key whose name does not reveal it. Without the key, correct operations may look wrong."""
     if "key" in guesses.roles:
         return
     evident = guesses.assign("key", lambda field: _score_key(field, guesses))
@@ -51,7 +51,7 @@ def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
 
 
 def _may_be_key(field: Field, guesses: Guesses) -> bool:
-    """Return whether the values do not rule it out, and its name or the results of the reads suggest it."""
+    """Return whether the field may be the key: the values allow it, and its name or the reads suggest it."""
     if not _groups_calls(field, guesses) or is_crossed_by_values(field, guesses):
         return False
     if is_key_header(field.words) or _is_first_operand(field, guesses):
@@ -63,7 +63,7 @@ def _may_be_key(field: Field, guesses: Guesses) -> bool:
 
 
 def _groups_calls(field: Field, guesses: Guesses) -> bool:
-    """Return whether it has several texts that repeat, and stand neither for the function nor the outcome."""
+    """Return whether the field has several repeating texts that encode neither function nor outcome."""
     texts = field.at(guesses.calls)
     count = len(set(texts))
     is_function = determines(texts, guesses.functions)

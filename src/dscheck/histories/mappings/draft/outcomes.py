@@ -32,7 +32,7 @@ from dscheck.specifications.functions import ArgumentKind
 _NEVER_APPLIED: Final = ("400", "401", "403", "429")
 """HTTP statuses of requests that were turned away, and say nothing about the data."""
 _TURNED_AWAY: Final = re.compile(r"^(refused|rejected)\W*$|too.?many.?requests|rate.?limit|throttl")
-"""The same in words."""
+"""Matches the error messages that mean the same as `_NEVER_APPLIED`."""
 _ERROR_NAMES: Final = split_words("error err errno exception failure threw thrown raised")
 _LEVELS: Final = split_words("debug info warn warning error")
 _ECONNREFUSED: Final = "111"

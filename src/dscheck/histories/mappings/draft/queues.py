@@ -32,7 +32,7 @@ def guess_queue(guesses: Guesses) -> None:
 
 
 def check_queue_order(guesses: Guesses) -> None:
-    """Ask whether a queue has priorities. It may, if more elements leave in sorted order than in turn."""
+    """Ask whether a queue has priorities. It may, if more elements leave in sorted than in FIFO order."""
     if not guesses.may_have_priorities or "dequeue" not in guesses.results:
         return
     taken = _count_orders(guesses, "dequeue")
@@ -116,7 +116,7 @@ def _guess_log(guesses: Guesses) -> None:
 
 
 def _list_message_values(field: Field) -> Sequence[tuple[str, str, set[str]]]:
-    """If the cells are lists of objects with offsets, list that name with each other one and its values."""
+    """For cells that are lists of objects with offsets, list (offset's name, another name, its values)."""
     items = [item for cell in field.cells if type(cell) is list for item in cell]
     if not items or not all(type(item) is dict and item.keys() == items[0].keys() for item in items):
         return []

@@ -71,7 +71,7 @@ class Field:
 
     @cached_property
     def has_decimal_commas(self) -> bool:
-        """Whether its cells are numbers with commas, of which one cannot separate thousands."""
+        """Whether all cells are numbers, and some comma in them cannot be a thousands separator."""
         numbers = [_NUMBER_WITH_COMMA.fullmatch(text) for text in self.texts if text]
         return all(numbers) and any(number and number[1] and len(number[1]) != 3 for number in numbers)
 
@@ -96,10 +96,10 @@ class Sample(NamedTuple):
     size: int
     """The number of records."""
     records: str | None
-    """Their path in the file's JSON values, if they are nested."""
+    """The path of the records in the file's JSON values, if they are nested."""
     has_list_records: bool
     has_lines: bool
-    """Whether it has a line for each record, and is no table."""
+    """Whether the file has a line for each record, and is not a table."""
     has_levels: bool
     """Whether some field holds log levels."""
     values: list[Any]

@@ -284,7 +284,7 @@ def is_in_url(field: Field, guesses: Guesses) -> bool:
 
 
 _IF_ABSENT: Final = re.compile(r"\bnx\b|none.?match|not.?exist|absent|\bcreate\b", re.IGNORECASE)
-"""As Redis, HTTP, DynamoDB and Java put it."""
+"""Matches the words for "only if absent" in Redis, HTTP, DynamoDB and Java."""
 _EXPECTED: Final = {"match", "if", "where", "expected", "old"}
 _MOSTLY: Final = 0.75
 

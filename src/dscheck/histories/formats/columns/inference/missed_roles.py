@@ -36,7 +36,7 @@ _KEYS: Final = _SCOPES | split_words(
     "register var cell slot address addr location loc lock file sku partition counter set list target"
 )
 _ATTRIBUTES: Final = SIZE_WORDS | {"time", "count", "code", "status", "type", "ms", "at"}
-"""These describe a transaction, and do not identify it."""
+"""A header with one of these words, such as `tx_status`, is not a transaction id."""
 _TRANSACTIONS: Final = {"tx", "txn", "trx", "xid", "txid", "xact", "trans", "transaction", "gtid", "uow"}
 _COMPOUND_ARGUMENTS: Final = {
     ArgumentKind.OLD_AND_NEW,
@@ -116,7 +116,7 @@ def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
 
 
 def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
-    """Ask about each column such as `tenant` in which one key has several cells."""
+    """Ask about each column such as `tenant` that differs between rows with the same key."""
     key = table.fields["key"]
     for column in unused:
         if column.names & _SCOPES and column.names - {"id", "name"} <= _SCOPES:

@@ -33,7 +33,7 @@ RETURNS: Final = split_words(
 )
 """Words that mark a return without giving its outcome."""
 DERIVED_ID: Final = "of row "
-"""The start of the id of a transaction that only its begin and commit rows delimit."""
+"""The prefix of the id that is made up for a transaction whose rows have none."""
 _NON_EVENT_ROLES: Final = (
     "process",
     "function",
@@ -151,7 +151,7 @@ def _has_paired_rows(table: Table, cells: Column) -> bool:
 
 
 def with_call_ids(table: Table) -> Table:
-    """Keep the role `call` only if it pairs rows, perhaps because each process numbers its own calls."""
+    """Keep the role `call` only if its ids pair rows, either alone or together with the process."""
     if not table.has("call") or _are_pairs(table.fields["call"].cells):
         return table
     if table.has("process", "event"):
@@ -192,7 +192,10 @@ def with_transaction_ids(table: Table) -> Table:
 
 
 def _iter_transaction_ids(table: Table) -> Iterator[Any]:
-    """Number each process's transactions by its begin and commit rows. A row outside any is one by itself."""
+    """Yield each row's transaction id: the logged one, or one derived from its process's begins and commits.
+
+    A row outside any transaction is a transaction by itself.
+    """
     markers = table.calls.names.recode(MARKERS.get)
     has_begins = "begin" in markers
     logged = table.fields["transaction"].cells if table.has("transaction") else [None] * len(markers)

@@ -55,7 +55,7 @@ class Schema:
     kind: RowKind
     unused: tuple[Field, ...]
     is_call: Mask
-    """The rows that are no returns, as far as a column says so."""
+    """The rows that the event column marks as calls; all rows if there is no such column."""
     statuses: Column
     """The `Status` or None of each row, from its event, outcome and errors."""
     intervals: tuple[Times, Times] | None
@@ -168,7 +168,7 @@ def _infer_times(
 
 
 def _with_side(table: Table, kind: RowKind) -> Table:
-    """Make the one time the start or the end of the calls, if the durations show which it is."""
+    """Give the column `time` the role invoked or returned, if the durations show which it is."""
     has_units = not any(table.clock.iter_unit_questions())
     if has_units and (side := table.clock.infer_side()):
         return table.with_role(side, table.roles.columns["time"], table.roles.units.get("time"))

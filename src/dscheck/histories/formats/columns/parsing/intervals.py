@@ -56,7 +56,7 @@ class Clock:
 
     @cached_property
     def durations(self) -> Durations:
-        """Raises HistoryError if they have no unit."""
+        """The bounds of each row's duration. Raises HistoryError if the column has no unit."""
         field, unit = self.fields["duration"], self.units.named.get("duration")
         if unit is None:
             raise self._ask_unit("duration")

@@ -32,7 +32,7 @@ _NULL_SPELLINGS: Final = {*AMBIGUOUS_NULLS, *NOT_AVAILABLE, "-", "N/A"}
 _POSTGRES_BOOLEANS: Final = {"t": True, "f": False}
 _WORDS: Final = {*NULLS, *ALL_BOOLEANS}
 _NUMBER_OR_JSON: Final = re.compile(r'[-0-9][-+.e0-9]*|[\[{"].*', re.DOTALL)
-"""Any other cell that is none of the words is a string."""
+"""A cell that does not match this, and spells neither null nor a Boolean, is a plain string."""
 _MAX_OWN_CODE: Final = 2**59
 """An integer below this is its own code."""
 
@@ -45,7 +45,7 @@ class Syntax:
     whole_floats: Mapping[str, int] = field(default_factory=dict)
     """The integers that cells such as "1.0" stand for."""
     results: Mapping[str, Any] = field(default_factory=dict)
-    """Words such as `<nil>` that are no argument of any row, and their meaning as results."""
+    """The meaning, as results, of words such as `<nil>`. A word that some row writes is not included."""
     is_exact: bool = False
     """Whether the cells are Python values, which need no parsing."""
 

@@ -51,7 +51,7 @@ def read_event_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> 
 
 
 def _pair_events(table: Table, is_call: Mask, order: Rows) -> tuple[Rows, Rows]:
-    """Return the rows of the calls, and those of their returns. A pending call stands for its own return."""
+    """Return the row of each call and that of its return. For a pending call, both are the call's row."""
     ids = table.fields["call" if table.has("call") else "process"]
     if table.has("call"):
         check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no call")

@@ -105,7 +105,7 @@ def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_
 
 
 def _rename_missed_delete(name: str, evidence: Evidence) -> str:
-    """A delete that did not find its key is a read of nil, since a step that deletes has no result."""
+    """Rename a delete that did not find its key to a read (of nil), as a delete step has no result."""
     return "read" if STEPS.get(name) == "delete" and evidence.status is Status.NOT_FOUND else name
 
 

@@ -133,7 +133,7 @@ def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
 
 
 def mark_unstated(table: Table, statuses: Column, returned: Mask) -> Column:
-    """Doubt the calls that returned with neither a status nor a result, if others like them say ok."""
+    """Mark as UNSTATED the returned calls with no status or result, if others of their function say ok."""
     names = table.calls.names.codes
     is_ok = statuses.map(lambda status: status is Status.OK, np.bool_)
     rows = statuses.map(lambda status: status is None, np.bool_) & returned

@@ -47,7 +47,7 @@ class RowOutcome(NamedTuple):
     outcome: int | None
     implied: ImpliedResult | None = None
     is_unread: bool = False
-    """Whether the row lacks the result without which it proves nothing."""
+    """Whether the function needs a result but the row has none, so that the operation is indeterminate."""
 
 
 class SuspectedStatus(NamedTuple):
