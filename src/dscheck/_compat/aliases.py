@@ -25,6 +25,7 @@ _Kind = type | UnionType
 METHOD: Final = FunctionType
 """The kind of a method, for `separate_members`."""
 _ABSENT: Final = ...
+"""Stands for a member that does not exist, since None may be a member's value."""
 
 
 class _Attribute:
@@ -145,15 +146,17 @@ def separate_members(
     *,
     optional: Collection[str] = (),
 ) -> None:
-    """Keep the names that a base class has gained from capturing a subclass's own members of those names.
+    """Keep a subclass's member from overriding, by accident, a name that a later release added to its base.
 
-    A member overrides the new name if it has the right type or signature, and if the class does not override
-    the former name. Any other member is seen only by the user's code. Call this in `__init_subclass__`.
+    A member counts as an *override* if it has the right type or signature, and the class does not override
+    the former name. Otherwise it is the subclass's *own* member: the user's code sees it, and dscheck's code
+    does not. Call this in `__init_subclass__`.
 
     Args:
         added: the type of each new attribute, or METHOD.
-        renamed: the former names that some of them have.
-        optional: methods that only dscheck has a reason to call. One that the class calls is its own.
+        renamed: the current name by former name, for the new attributes that replace an older one.
+        optional: methods that only dscheck has a reason to call. If the subclass calls such a method itself,
+            the method counts as its own member.
     """
     if _is_in_dscheck(cls):
         return
@@ -174,10 +177,11 @@ class _OverrideRule(NamedTuple):
     cls: type
     kind: _Kind
     original: Any
+    """The member that dscheck's base class defines, or _ABSENT."""
     is_optional: bool
 
     def find_members(self, name: str, former: str) -> tuple[Any, Any]:
-        """Return the class's own member of this name, and the one for dscheck. Either may be _ABSENT."""
+        """Return (own member, override) for a name; see `separate_members`. Either may be _ABSENT."""
         own, overrides = list[Any](), list[Any]()
         for base in self.cls.__mro__:
             member, old = (vars(base).get(one, _ABSENT) for one in (name, former))
@@ -195,6 +199,7 @@ class _OverrideRule(NamedTuple):
         return next(iter(own), _ABSENT), next(iter(overrides), _ABSENT)
 
     def _accepts(self, member: Any, name: str) -> bool:
+        """Return whether a user's member has the type or signature of an override."""
         if self.kind is not METHOD:
             is_computed = isinstance(member, property | cached_property)
             return self.original is not _ABSENT and (is_computed or isinstance(member, self.kind))
@@ -213,7 +218,7 @@ class _OverrideRule(NamedTuple):
 
 
 class _Separated:
-    """A descriptor for a name that has one meaning for dscheck's code, and another for the user's."""
+    """A descriptor for a name with two meanings: the user's code gets `own`, and dscheck's `override`."""
 
     def __init__(self, name: str, own: Any, override: Any, kind: _Kind) -> None:
         self.name, self.own, self.override, self.kind = name, own, override, kind
@@ -293,8 +298,9 @@ def names(module: str, renamed: Mapping[str, str]) -> None:
 
 
 def modules(renamed: Mapping[str, str]) -> None:
-    """Keep former module paths importable at once, where the path is also an attribute of its package.
+    """Register former module paths in `sys.modules` now.
 
-    Other moved modules are listed in `dscheck._compat.moved`, whose import would overwrite such an attribute.
+    Most moved modules are listed in `dscheck._compat.moved`, and imported on demand. But an import sets an
+    attribute on the parent package. Use this function if the package uses that attribute for something else.
     """
     sys.modules.update({former: import_module(current) for former, current in renamed.items()})

@@ -245,7 +245,7 @@ def list_class_names(cls: type) -> tuple[str, ...]:
 
 
 def map_class_names(classes: list[type[Any]]) -> dict[str, str]:
-    """Return the current names of these classes by their former ones, except those that one still has."""
+    """Return the current names of these classes by former name, except former names that are still in use."""
     in_use = {cls.__name__ for cls in classes}
     return {name: cls.__name__ for cls in classes for name in list_class_names(cls) if name not in in_use}
 

@@ -5,5 +5,7 @@
 # Limits:      limits (time and memory), interrupts (Ctrl-C), resources (default limits)
 # Output:      text, formatting, report/ (the report tree and its back ends), html/ (page template, SVG)
 # Files:       files (atomic writes), stored (versions of stored formats), importing (the user's modules)
+# Options:     options (the fields of requests), option_names (their spelling in messages), mappings
+# Workers:     jobs (pools), parent (ending with the parent), cluster/ (work on other machines)
 # Algorithms:  minimization
-# Other:       spelling (suggestions), version, cluster/ (work on other machines)
+# Other:       spelling (suggestions), version

@@ -185,7 +185,11 @@ def enforce_limits(seconds: float | None = None, memory: int | None = None) -> I
 
 @contextmanager
 def let_watchdog_run() -> Iterator[None]:
-    """Enforce limits while a regular expression matches: it holds the GIL, except in signal handlers."""
+    """Enforce limits while a regular expression matches.
+
+    A match holds the GIL, which blocks the watchdog thread, but it still runs signal handlers. So a timer
+    sends signals whose handler releases the GIL.
+    """
     can_signal = hasattr(signal, "setitimer") and current_thread() is main_thread()
     if not can_signal or signal.getsignal(signal.SIGVTALRM) != signal.SIG_DFL:
         yield

@@ -26,8 +26,9 @@ _IN_ARGUMENT: Final = (
 )
 """Passwords within one argument, which may have any character in them."""
 _VARIABLES: Final = ("PGPASSWORD", "MYSQL_PWD", "REDISCLI_AUTH", "VALKEYCLI_AUTH", "ETCDCTL_PASSWORD")
+"""The environment variables that hold passwords."""
 _SHORTEST: Final = 3
-"""Shorter parts of a password are masked only in their context."""
+"""A shorter password, or word of one, is masked only within its URL or `password=` pair."""
 
 
 def redact(text: str, arguments: Iterable[str] = ()) -> str:
@@ -43,6 +44,7 @@ def redact(text: str, arguments: Iterable[str] = ()) -> str:
         if not (passwords := find_passwords(argument)):
             continue
         public = _masked(argument, _IN_ARGUMENT)
+        # A message may quote the argument as it is, as its repr, or as a normalised path.
         for form in (str, lambda one: repr(one)[1:-1], lambda one: str(Path(one))):
             text = text.replace(form(argument), form(public))
         forms = {*passwords, *map(unquote, passwords)}
@@ -50,6 +52,7 @@ def redact(text: str, arguments: Iterable[str] = ()) -> str:
         secrets |= {secret for secret in forms | words if secret not in public}
     text = _masked(text, _IN_TEXT)
     for secret in sorted((one for one in secrets | stored if len(one) >= _SHORTEST), key=len, reverse=True):
+        # The secret must be a whole word, which may follow an escape such as the two characters of `\n`.
         text = re.sub(rf"(?:(?<![^\W_])|(?<=\\[nrt])){re.escape(secret)}(?![^\W_])", _MASK, text)
     return text
 

@@ -71,6 +71,7 @@ def _free_in_address_space() -> int | None:
 
 
 def _free_in_groups() -> Iterator[int | None]:
+    """Yield the free bytes in each control group that has a memory limit."""
     for group in _groups("memory"):
         limit = _read_number(group / "memory.max") or _read_number(group / "memory.limit_in_bytes")
         if limit is not None and limit < _UNLIMITED:
@@ -90,6 +91,7 @@ def _reclaimable(group: Path) -> int:
 
 
 def _quotas() -> Iterator[int]:
+    """Yield the CPU quota of each control group that has one, in cores and rounded up."""
     for group in _groups("cpu"):
         quota, _, period = _read(group / "cpu.max").strip().partition(" ")
         if not quota:

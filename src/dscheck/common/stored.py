@@ -145,6 +145,6 @@ def _mismatches(value: Any, shape: Shape, path: str) -> Iterator[str]:
 
 
 def _is_a(value: object, kind: type) -> bool:
-    """As isinstance, but also for data that has not been through a file yet."""
+    """As `isinstance`, but any mapping counts as a dict, a tuple as a list, and an int as a float."""
     accepted: dict[type, Any] = {dict: Mapping, list: list | tuple, float: int | float}
     return isinstance(value, accepted.get(kind, kind))

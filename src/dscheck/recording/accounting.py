@@ -35,6 +35,7 @@ class Injection(NamedTuple):
     """One occurrence of a fault."""
 
     has_struck: bool
+    """Whether it took effect: it hit traffic, a sync or a running server, or its command succeeded."""
     recovery_seconds: float | None = None
     """The time from the end of the fault to the next successful operation; None if there was none."""
 
@@ -49,7 +50,7 @@ class Evidence:
 
     faults: dict[str, list[Injection]]
     has_final_read: bool
-    """Whether the workload has one."""
+    """Whether the workload reads all its data back at the end."""
     progress: Progress = field(default_factory=lambda: allocate_shared(Progress))
     commands: set[str] = field(default_factory=set)
     """The names of the faults that a user's commands inject."""
@@ -100,7 +101,7 @@ class Evidence:
     def _find_recovery_doubts(self, redact: Callable[[str], str]) -> Iterator[Doubt]:
         if self.interruption:
             yield self.interruption
-        if self.failures:  # it explains the rest
+        if self.failures:  # a failed node is a finding, and explains the symptoms below
             return
         for node in self.silent_nodes:
             yield Doubt(f"node {node + 1} did not respond at the end of the run", WAIT_LONGER)

@@ -1,4 +1,8 @@
-"""Tracks, across processes, whether each kind of operation has succeeded, and its last error."""
+"""Tracks, across processes, whether each kind of operation has succeeded, and its last error.
+
+A *kind* is the name of a function, or a label such as "read-only transaction". The *recovery phase* begins
+after the last fault has been healed.
+"""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from dscheck.recording.processes import TERMINATION_SIGNALS
 ClientLoop = Callable[[int, Event], None]
 """Runs the client with the given number until the event is set."""
 _POLL_SECONDS: Final = 0.05
-"""The interval at which a worker process checks its clients and on its parent."""
+"""The interval at which a worker process checks for a failed client and a dead parent."""
 _GRACE_SECONDS: Final = 5.0
 """Time for clients to finish their current operation after one has failed or the parent has died."""
 

@@ -28,7 +28,7 @@ from dscheck.recording.systems.urls import list_addresses
 
 NODE: Final = "{node}"
 _NODE_NAME: Final = re.compile(r"\w[\w.:@/-]*", re.ASCII)
-"""Such a name is no option, and means nothing to a shell, such as the one that ssh starts."""
+"""A name that cannot be taken for an option, and needs no quoting in a shell, such as ssh's remote one."""
 _QUOTED: Final = re.compile(r"""\\.|'[^']*+'|"(?:[^"\\]|\\.)*+\"""", re.DOTALL)
 _SHELLS: Final = frozenset({"sh", "bash", "dash", "ash", "ksh", "zsh"})
 _SHELL_ADVICE: Final = f"""write sh -c 'SCRIPT' sh {NODE}, with "$1" for the node in SCRIPT"""

@@ -25,7 +25,7 @@ SLOW_DISK: Final = "slow-disk"
 FAILOVER: Final = "failover"
 _SLOW_LOG: Final = "slow-disk.log"
 _SINGLE_NODE_FAULT_SECONDS: Final = 0.5
-"""In a cluster, a fault lasts long enough for a leader election instead."""
+"""The duration of a fault on a single node. In a cluster, it is `System.election_seconds`."""
 _CLOCK_SKEW_SECONDS: Final = 60
 
 

@@ -15,6 +15,7 @@ _MAX_LINE_CHARS: Final = 300
 
 
 def count_nodes(system: System) -> int:
+    """Return the number of nodes. Only a user's server has a `schema_name`, and its URL lists the nodes."""
     return len(split_nodes(system.url)) if system.schema_name else len(system.network.hosts)
 
 

@@ -39,7 +39,7 @@ class Nemesis:
         return self._has_recovered and not is_interrupted
 
     def inject_each_fault(self, clients: ClientThreads | ClientProcesses) -> None:
-        """Inject and heal each fault once, however short the run, while the system recovers."""
+        """Inject and heal each fault once, even if the time is up. Stop if the system does not recover."""
         for fault in self.faults:
             if not self.can_continue or clients.failure:
                 return
@@ -52,7 +52,7 @@ class Nemesis:
             self.evidence.faults[name].append(Injection(has_struck, seconds))
 
     def _inject(self, fault: str) -> bool | None:
-        """Return whether a built-in fault struck; None if the system was not ready for it."""
+        """Inject a built-in fault, and return whether it took effect; None if the system was not ready."""
         leader, monitor = self.recovery.wait_for_leader(self.rng), self.recovery.monitor
         if monitor.list_failed_nodes():
             return None

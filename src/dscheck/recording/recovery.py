@@ -16,7 +16,11 @@ from dscheck.recording.systems.system import NoEffect, NotLeader, Session, Syste
 from dscheck.recording.workloads.workload import Client, Workload, summarize_error
 
 _OVERTIME_SECONDS: Final = 2.0
-"""How long clients go on for a kind of operation that no fault has stopped, or that was not tried again."""
+"""The short time limit for two waits that need not succeed.
+
+One is for each kind of operation to succeed again, unless a kind keeps failing after a fault. The other is
+for the final read of a node, once another node has been read.
+"""
 _RETRY_SECONDS: Final = 0.02
 _MAX_EXTENSIONS: Final = 10
 """A final read that makes progress between its errors gets the time limit this many times."""
@@ -142,6 +146,7 @@ class Recovery:
             return True
 
         for _ in range(_MAX_EXTENSIONS):
+            # The workload keeps the position of its final read in `memory`, so a change means progress.
             position = dict(client.memory)
             if self._wait(try_read) or client.memory == position:
                 return

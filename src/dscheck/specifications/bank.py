@@ -155,6 +155,7 @@ class BalanceConstraints:
     def after_transfer(self, call: Call, overdraft: bool) -> BalanceConstraints | None:
         """Add a transfer's constraints; None if they are unsatisfiable. An indeterminate one is applied."""
         source, target, amount = parse_transfer(call.argument)
+        # the least initial balance with which the source can pay this transfer
         needed = amount - _amount_of(typed_map(self.deltas), source)
         if call.result is False:
             earlier = next(

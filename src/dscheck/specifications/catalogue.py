@@ -86,7 +86,7 @@ DETECTION_ORDER: Final = (
     "unique-ids",
     "sequence",
 )
-"""The types that functions can identify. Of those that have all of a history's, the first is chosen."""
+"""The types that can be detected. The first one that has all functions of a history is chosen."""
 
 
 def is_own(model: str | Specification | None) -> bool:

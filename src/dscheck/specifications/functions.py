@@ -189,7 +189,10 @@ def writer(
     result: ResultKind = ResultKind.ACKNOWLEDGEMENT,
     blind: bool = False,
 ) -> Function:
-    """Declare a function that stores its argument. `step` gets its result only with another `result`."""
+    """Declare a function that stores its argument.
+
+    By default its result is a mere acknowledgement, which `step` does not get. Set `result` to check it.
+    """
     return Function(name, synonyms, argument=argument, result=result, effect=Effect.WRITE, blind=blind)
 
 

@@ -97,12 +97,12 @@ class KeyValue(Specification):
 
 
 def _has_own_step(specification: KeyValue) -> bool:
-    """Whether it is of a subclass, which may have a `cas` with another meaning."""
+    """Whether a subclass overrides `step`, and so may give `cas` another meaning."""
     return type(specification).step is not KeyValue.step
 
 
 def describes_key(result: Any) -> bool:
-    """Whether a delete with this result has observed the key."""
+    """Whether the result of a delete says if the key existed, or which value it had."""
     return result in (EXISTED, ABSENT) or (
         isinstance(result, tuple) and len(result) == 2 and result[0] == REMOVED
     )

@@ -11,7 +11,7 @@ from dscheck.specifications.functions import Effect, Function, simplify_name
 from dscheck.specifications.specification import Specification, find_declaring_class
 
 _TYPES: Final = tuple(dict.fromkeys(("cas-register", "kv", *DETECTION_ORDER, *SPECIFICATIONS)))
-"""The likeliest first."""
+"""The names of all built-in data types. If several fit a history equally well, the first is preferred."""
 
 
 def declared_functions(model: str | Specification) -> dict[str, Function]:
@@ -106,4 +106,4 @@ def _find_puts_and_takes() -> dict[str, tuple[str, str]]:
 
 
 PUTS_AND_TAKES: Final = _find_puts_and_takes()
-"""The types with one function that inserts an element and one that takes it, and these functions."""
+"""The names (inserting function, taking function) for each data type that has exactly one of each."""

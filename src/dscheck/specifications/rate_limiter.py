@@ -55,6 +55,7 @@ class RateLimiter(Specification):
         self._rate = Fraction(exact(to_number(rate)))
 
     def initial(self) -> Hashable:
+        # The state is (tokens, the latest clock reading or None).
         return (self._capacity, None)
 
     def step(self, state: Any, call: Call) -> Any:

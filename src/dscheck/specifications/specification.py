@@ -220,7 +220,7 @@ class Specification:
 
 
 def find_declaring_class(cls: type) -> type[Specification] | None:
-    """Return the nearest class that declares functions. Any other `declarations` is the user's own member."""
+    """Return the nearest class whose `declarations` holds a `Function`; a user's may mean something else."""
     for base in cls.__mro__:
         declared = vars(base).get("declarations")
         if isinstance(declared, tuple | list) and any(isinstance(one, Function) for one in declared):

@@ -30,6 +30,7 @@ _SHAPE: Final = {
 }
 """The part of a stored result that a sweep uses."""
 _PROBE: Final = "--states=2000"
+"""The flag for a short search that only shows which files a model reads."""
 
 
 def load_or_run(
@@ -51,6 +52,7 @@ def load_or_run(
 
 
 def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterRunner) -> bool:
+    """Return whether a stored result can be reused: it is decided, and its inputs are unchanged."""
     if Verdict(stored["verdict"]) in (Verdict.UNDECIDED, Verdict.INVALID):
         return False
     if _may_be_advisory(stored):
@@ -67,7 +69,11 @@ def _is_current(stored: dict[str, Any], job: Job, runner: LocalRunner | ClusterR
 
 
 def _may_be_advisory(stored: dict[str, Any]) -> bool:
-    """Return whether release 0.2.0 may have failed a subclass of a catalogue model on an added property."""
+    """Return whether a stored violation may be only a warning now.
+
+    Release 0.2.0, whose results have no `revision`, failed a user's subclass of a catalogue model even on a
+    property that the catalogue had added later.
+    """
     model, finding = stored.get("model", {}), stored.get("finding")
     if not finding or "revision" in model or model.get("module", "").startswith("dscheck."):
         return False

@@ -171,6 +171,7 @@ def _describe_environment(home: Path) -> dict[str, Any]:
 
 
 def _make_portable(name: str, home: Path) -> str:
+    """Return a path relative to `home`, the model's folder, unless it would not move with that folder."""
     path = Path(os.path.abspath(name))
     is_fixed = path.anchor != home.anchor or (_is_installed(path) and not _is_installed(home))
     return (path if is_fixed else Path(os.path.relpath(path, home))).as_posix()

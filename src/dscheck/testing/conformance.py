@@ -59,8 +59,9 @@ def conforms(
     * Optionally, one for each fault to inject, such as `crash(node)`.
     * Optionally `allows(step, *args)`, which is called for every action before each step. It returns whether
       the implementation would accept the action, or None if that is unknown.
-    * Optionally `allows_message(step, node, message)`, the same for each message that could arrive, and
-      `allows_choice(step, *args)`, with the first choices of an enabled step, if the model refuses those.
+    * Optionally `allows_message(step, node, message)`, the same for each message that could arrive.
+    * Optionally `allows_choice(step, *args)`, the same for choices that the model refuses in an enabled step.
+      `args` ends with the values that were chosen up to the refusal.
     * Optionally `close()`, which is called at the end of the run.
 
     The methods and `adapter` may be `async def`; each run then has its own event loop. If `adapter` has a
@@ -69,16 +70,19 @@ def conforms(
     Args:
         model: A model instance, or a model class to use with its default parameters.
         adapter: The adapter's class, or a function that returns an adapter.
-        steps: The maximum number of steps in a run. Only a run to an action that needs more is longer.
-            By default it is 20, but 40 for a run to a path if the model is too large to search 20 steps deep.
+        steps: The maximum number of steps in a run. A run is longer only if it needs more steps to reach
+            an action. The default is 20; if the model is too large to search 20 steps deep, the default
+            for runs that cover paths is 40.
         cover: What to cover: "actions", "paths" or "transitions". Each includes those before it.
         budget: The steps of all covering runs together. By default it is `steps` times Hypothesis's
-            `max_examples`, so 2,000; actions may then need more, and transitions end at half of it.
+            `max_examples`, so 2,000. Runs that cover actions may exceed this default, and runs for
+            transitions stop once half of it is used.
         allow_vacuous: Pass even if no step was taken, or nothing was compared after a step.
-        strict: The opposite: fail also if the account has a warning, or leaves something out.
+        strict: Fail also if the account has a warning, or leaves something out.
 
     Raises:
-        AssertionError: If they differ. The message shows the shortest such run that was found.
+        AssertionError: If the implementation differs from the model. The message shows the shortest failing
+            run that was found.
         DscheckError: If the adapter lacks a method, or returns a variable that the model does not have, or if
             nothing was tested, or if `budget` left no run for an action that the model can reach.
     """

@@ -42,7 +42,7 @@ class Cluster:
         return map(function, items)
 
     def ship_class(self, kind: type) -> None:
-        """Send the code of a user's class with its instances from now on: other machines do not have it."""
+        """Other machines lack a user's class, so from now on send its code along with its instances."""
 
     def spawn(self, count: int, make: Callable[..., Any], *arguments: Any) -> list[Actor]:
         """Create `count` actors with `make(*arguments)`, spread over the machines. Earlier actors end."""

@@ -1,4 +1,8 @@
-"""Executes a schedule step by step, with one thread and one connection for each transaction."""
+"""Executes a schedule step by step, with one thread and one connection for each transaction.
+
+A slow step may be waiting for a lock, or the machine may be busy. To distinguish the two, a *probe* updates
+an unrelated table: if its updates finish and the step does not, the step is blocked.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +33,7 @@ _BLOCKED_AFTER_SECONDS: Final = 0.2
 _SETTLE_SECONDS: Final = 0.05
 """Time for steps that were just unblocked to finish."""
 _PROBE_COUNT: Final = 10
-"""Unrelated updates that must finish before a step counts as blocked; the machine may just be busy."""
+"""The number of probe updates that must finish before a step counts as blocked."""
 _POLL_SECONDS: Final = 0.005
 _TIMEOUT_SECONDS: Final = 60.0
 _CONCURRENT_SESSIONS: Final = 4

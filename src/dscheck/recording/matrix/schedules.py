@@ -64,9 +64,10 @@ class Schedule:
     alternatives: Sequence[Steps] = ()
     """Further interleavings, which are tried until one shows the anomaly."""
     signature: Callable[[Execution], bool] | None = None
-    """Detects the anomaly by the values in `steps`, if these transactions can also show a different one.
+    """Detects the anomaly by the values read and written.
 
-    Otherwise the anomaly is their only possible cycle, so any execution without a serial order shows it.
+    It is needed only if the transactions can also show a different anomaly. Without it, any execution in
+    which all transactions commit and fit no serial order counts.
     """
     mutant: str = ""
     """The mutant of the model `isolation` that has this anomaly, if there is one."""
@@ -84,9 +85,7 @@ class Schedule:
         )
 
     def explain_vacuity(self, execution: Execution) -> str:
-        """Return why the absence of the anomaly proves nothing, or an empty string if the test was
-        meaningful.
-        """
+        """Return why the absence of the anomaly proves nothing; empty if the execution was a real test."""
         if execution.aborted_transactions >= {number for number, _ in self.steps}:
             return "every transaction was aborted"
         writers = {number for number, step in self.steps if step.startswith(WRITES)}

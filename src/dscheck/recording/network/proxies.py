@@ -51,7 +51,9 @@ class ProxyNetwork(FaultyNetwork):
         None in a cluster, where the relay finds the source.
         """
         self._proxy_ports: dict[tuple[int | None, int, int], int] = {}
+        """The port of each proxy, by (source host, target host, target port)."""
         self._proxy_targets: dict[int, tuple[int, int]] = {}
+        """The (target host, target port) of each proxy, by its own port."""
 
     def get_proxy_port(self, source: int | None, target: int, port: int) -> int:
         """Return the port of the proxy from `source` to a port of `target`, opening it on first use."""

@@ -173,6 +173,7 @@ def find_connection_owner(local_port: int, remote_port: int, sessions: Collectio
         return find_connection_owner_with_lsof(local_port, remote_port)
     rows = [line.split() for table in tables for line in table.read_text("ascii").splitlines()]
     suffixes = f":{local_port:04X}", f":{remote_port:04X}"
+    # Columns 1, 2 and 9 are the local address, the remote address and the socket's inode.
     sockets = {
         f"socket:[{row[9]}]" for row in rows if row[1].endswith(suffixes[0]) and row[2].endswith(suffixes[1])
     }

@@ -42,6 +42,7 @@ class Switch:
         self._devices = dict(enumerate(devices))
         self._hosts = {device: host for host, device in self._devices.items()}
         self._delayed: list[tuple[float, int, bytes]] = []
+        """A heap of (due time, target host, packet)."""
         self._affected = 0
         self.shape({})
 
@@ -111,6 +112,8 @@ class Switch:
 
 def build_resets(packet: bytes) -> tuple[bytes, ...]:
     """Return RST packets for a TCP packet's receiver and sender; none for a SYN or other protocols."""
+    # In an IPv4 header, the low half of byte 0 is its length in words, byte 9 is the protocol, and bytes 12
+    # to 19 are the source and destination addresses. Byte 13 of a TCP header has the flags.
     tcp = packet[(packet[0] & 15) * 4 :]
     if packet[9] != _TCP or tcp[13] & _SYN:  # after a SYN, there is no connection yet
         return ()

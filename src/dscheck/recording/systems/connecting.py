@@ -67,7 +67,7 @@ _ADVICE: Final = {
     ),
     "response to ssl negotiation": "check that the port is PostgreSQL's",
 }
-"""By a pattern of the message in lower case. The first match counts."""
+"""The likely fix for each pattern, which is searched in the lower-case message. The first match counts."""
 
 
 def strip_noise(message: str) -> str:

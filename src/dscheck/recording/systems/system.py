@@ -88,6 +88,7 @@ _ADDED_TO_SYSTEM: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("election_seconds", "settle_seconds"), int | float),
     "server_program": Program | None,
 }
+"""The types of the members whose names an older subclass may already use. See `aliases.separate_members`."""
 _ADDED_TO_SESSION: Final = {"key_prefix": str, "table_prefix": str, "run_qualified": aliases.METHOD}
 
 

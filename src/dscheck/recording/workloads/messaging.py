@@ -91,6 +91,7 @@ class Log(Workload):
 
     def finish(self, client: Client) -> None:
         """Read the whole log."""
+        # After an indeterminate poll, the client continues as a new process, so it starts from offset 0.
         if client.memory.pop("has new process", False):
             client.memory.clear()  # the polls of one process must cover the whole log
         try:

@@ -54,7 +54,7 @@ class Progress(Structure):
     """The approximate number of successful operations."""
 
     def count_successes(self) -> int:
-        """Return a number that rises with each success: of steps, if a workload bypasses `Client`."""
+        """Return the number of successful operations, or of steps if the workload bypasses `Client`."""
         return self.successes or self.done
 
     @property
@@ -149,7 +149,10 @@ class Client:
 
 
 def _classify(transaction: Transaction, only_reads: bool) -> list[str]:
-    """Return the kinds that a transaction counts as; one that failed may not have got as far as its write."""
+    """Return the kinds of operation that a transaction counts as in `Attempts`.
+
+    A transaction may fail before its first write, so a failed one counts as writing unless `only_reads`.
+    """
     steps = transaction.kinds
     kinds = [f"{_STEP_NAMES.get(step, step)} in a transaction" for step in steps]
     if only_reads:
@@ -203,6 +206,7 @@ class Workload(ABC, metaclass=aliases.Overridable):
     def prepare(self, session: Session) -> None:
         """Create the tables and their initial rows. Called once, before the clients start."""
         session.prepare()
+        # Keys below `_key_limit` have been in use. Keys below `__row_count` have a row in `key_table`.
         self._key_limit, self.__row_count = allocate_shared(c_int64), allocate_shared(c_int64)
         for statement in self.tables:
             session.run_qualified(statement)

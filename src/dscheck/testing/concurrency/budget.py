@@ -16,7 +16,7 @@ _PROGRAM_SECONDS: Final = 10e-3
 _CPU_FACTOR: Final = 4
 """A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
 _WALL_CLOCK_FACTOR: Final = 10
-"""It ends after this multiple of that limit in wall-clock time, because calls may wait for a disk."""
+"""Calls may wait for a disk, so the limit of wall-clock time is this multiple of the limit of CPU time."""
 _STARTUP_SECONDS: Final = 10.0
 """Added to the limit of CPU time, for imports and for the first use of Hypothesis."""
 
@@ -47,7 +47,7 @@ class Work:
         self.seconds += _PROGRAM_SECONDS
 
     def limit_time(self, seconds: float) -> None:
-        """Spend all budgets once the test has taken far longer than these nominal seconds should."""
+        """Set limits of real time for a test of `seconds` nominal seconds. Past them, budgets are spent."""
         limit = seconds * _CPU_FACTOR + _STARTUP_SECONDS
         self._cpu_end, self._wall_end = process_time() + limit, monotonic() + limit * _WALL_CLOCK_FACTOR
 

@@ -62,7 +62,8 @@ class Client:
         loop: The event loop of the run, if it has one.
         loop_members: For a client thread, the members that it calls in the loop. None for a task.
         enters_contexts: Whether to enter the context managers that calls return.
-        keeps_results: Whether later calls take results as arguments, so that they must stay unused.
+        keeps_results: Whether a call takes an earlier result as an argument. If so, a returned context
+            manager is not entered, unless it is from `contextlib`.
     """
 
     def __init__(
@@ -79,7 +80,7 @@ class Client:
         self._enters_contexts, self._keeps_results = enters_contexts, keeps_results
         self._last: Any = LAST
         self._exits: dict[int, tuple[str, Callable[[], Any]]] = {}
-        """By the index of a call that has entered a context manager: its member, and the way out."""
+        """By the index of a call that has entered a context manager: its member and exit function."""
         if loop and loop_members is not None:
             loop.on_foreign_thread = _require_loop
 
@@ -112,7 +113,7 @@ class Client:
         return CallOutcome(result, (Opaque(manager), snapshot), description)
 
     def _observe(self, result: Any) -> tuple[Any, str]:
-        """Return the snapshot and the text of a result. An error in reading it is not the call's."""
+        """Return the snapshot and text of a result. An error in reading it does not fail the call."""
         try:
             snapshot, text = add_contents(take_snapshot(result), self._instance), _describe(result)
             if isinstance(snapshot, Opaque) and snapshot.contents and text.endswith(">"):

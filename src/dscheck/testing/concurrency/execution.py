@@ -49,7 +49,7 @@ Order = Sequence[CallRecord]
 
 
 class RecordedCalls(list[CallRecord]):
-    """The calls of a run in invocation order, and the events beside them."""
+    """The calls of a run in invocation order, with its schedule, timeouts and background errors."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -58,7 +58,7 @@ class RecordedCalls(list[CallRecord]):
         self.early_timeout: int | None = None
         """The logical time at which a timeout expired while others could run. A run has at most one."""
         self.timed_out_early: CallRecord | None = None
-        """The call whose timeout that was."""
+        """The call whose timeout expired at `early_timeout`."""
         self.choices = Choices()
         """The schedule of the run."""
         self.timed_out: list[CallRecord] = []
@@ -107,10 +107,14 @@ class Subject:
     created_class: type = object
     """The class of what the factory returns, which may be awaitable."""
     is_awaited: bool = False
-    """Whether that is the object, which clients await. Otherwise awaiting it gives the object."""
+    """If True, the factory's awaitable result is the object. If False, awaiting it gives the object."""
 
     def create_first_instance(self) -> Any:
-        """Create an instance. An awaitable is the object if awaiting it blocks, or gives a constant."""
+        """Create an instance, and set `is_awaited`.
+
+        If the factory returns an awaitable, awaiting it usually gives the object. But if that blocks, or
+        gives a plain value such as None, then the awaitable itself is the object.
+        """
         instance, failure = None, None
         try:
             instance = self.create_instance()
@@ -175,7 +179,10 @@ class Subject:
 
 
 class ProgramRun:
-    """One run of a program: the shared instance, its clients and their recorded calls."""
+    """One run of a program: the shared instance, its clients and their recorded calls.
+
+    With `is_discovering`, the factory and the tasks are traced too, to find the packages that they use.
+    """
 
     def __init__(self, subject: Subject, program: Program, *, is_discovering: bool = False) -> None:
         self.operations = RecordedCalls()
@@ -185,13 +192,14 @@ class ProgramRun:
         self._loop = ScheduledLoop(self.scheduler) if subject.has_loop else None
         self._events = count()
         self._finished = 0
-        """The number of clients that have ended or, in a replay, of calls."""
+        """The number of clients that have ended. In a replay, the number of calls that have ended."""
         self._tasks: list[asyncio.Task[Any]] = []
         """Strong references, because asyncio holds tasks only weakly."""
         self._calling_tasks: dict[int, asyncio.Task[Any]] = {}
         self._cancellations: Counter[int] = Counter()
         """By client, the scheduled cancellations of its current call."""
         self._turn = -1
+        """In a replay, the position in the order of the call that may start."""
         self._turn_futures: dict[int, asyncio.Future[None]] = {}
 
     @contextmanager
@@ -235,6 +243,7 @@ class ProgramRun:
             raise self.scheduler.failure
 
     def _update_subject(self) -> None:
+        """At the end of the run, add its cost, own work and background errors to the subject."""
         subject, loop = self._subject, self._loop
         subject.work.add_run(sum(thread.steps for thread in self.scheduler.threads), has_loop=bool(loop))
         subject.has_waited |= self.scheduler.is_sequential and any(
@@ -348,6 +357,7 @@ class ProgramRun:
     async def _run_client(self, number: int) -> None:
         client = self._create_client(number)
         for index, call in enumerate(self._program[number]):
+            # The schedule chooses whether a task yields between two calls.
             if index and self._subject.are_tasks and self.scheduler.choices.pick(2):
                 await asyncio.sleep(0)
             await self._make_call(client, number, index, call)

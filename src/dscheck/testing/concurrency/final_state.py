@@ -1,7 +1,7 @@
-"""The public data of an object after a run, in which an update may have been lost.
+"""Detects lost updates in the public attributes of an object after a run.
 
-A value may rightly depend on how calls overlap, like a peak or a count of retries. So it is compared only
-if one actor overwrote what another had written since the first one read it.
+A final value, such as a peak or a count of retries, may rightly depend on how calls overlap. So it is
+compared with sequential runs only after this pattern: actor A reads it, actor B writes it, and A writes it.
 """
 
 from __future__ import annotations
@@ -49,6 +49,7 @@ class _Unordered:
 
 
 def _count_items(snapshot: Any) -> Any:
+    """Return a snapshot with each sequence replaced by the multiset of its items."""
     match snapshot:
         case (str(class_name), tuple(items) | str(items) | bytes(items)):
             return class_name, frozenset(Counter(map(_count_items, items)).items())
@@ -62,7 +63,8 @@ def _count_items(snapshot: Any) -> Any:
 def read_public_data(instance: object, assigned: Container[str]) -> dict[str, FinalValue]:
     """Return each public attribute that is a number, or plain data.
 
-    A list or set counts only if its name is `assigned`, because one call of its methods loses nothing.
+    A call such as `append` is atomic, and loses no update. So a sequence or set is included only if its name
+    is among the `assigned` ones.
     """
     values: dict[str, FinalValue] = {}
     for name, value in get_attributes(instance).items():
@@ -80,7 +82,7 @@ def read_public_data(instance: object, assigned: Container[str]) -> dict[str, Fi
 def _is_plain(value: Any, depth: int = 2) -> bool:
     """Return whether a value is small, and consists only of numbers, strings and built-in containers.
 
-    A mapping of tuples is not: it is likely a memo table, whose entries may rightly be computed twice.
+    A mapping to tuples is excluded: it is likely a memo table, whose entries may rightly be computed twice.
     """
     cls = type(value)
     if cls in (NoneType, bool, int, float, str, bytes):

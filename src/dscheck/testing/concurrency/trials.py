@@ -1,4 +1,9 @@
-"""The driver of a concurrency test: enumerates pairs of calls, and then generates programs."""
+"""The driver of a concurrency test.
+
+It checks, in this order: the `@example` programs, every pair of calls (the *enumeration*), each member
+against itself with more preemptions, and programs that Hypothesis generates. Budgets are in nominal seconds;
+see `budget`.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +98,7 @@ _DEFAULT_SECONDS: Final = 7.0
 _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search."""
 _MIN_PROGRAMS: Final = 20
-"""One generated program gets at most this fraction of the budget."""
+"""The budget is meant to last for this many generated programs, so each gets at most that part of it."""
 _PAIRS_SHARE: Final = 0.8
 """The part of the budget that may go to the enumeration."""
 _MAX_EXTENSION: Final = 10
@@ -363,6 +368,7 @@ class _TestRunner:
 
     @property
     def _is_too_short(self) -> bool:
+        """Whether the budget ended when the programs had run little more than one schedule each."""
         statistics = self._checker.statistics
         return self._was_cut and statistics.schedules < statistics.programs + _MIN_PROGRAMS
 
@@ -377,7 +383,7 @@ class _TestRunner:
                     self._checker.check([self._calls.examples[name][:1]] * 2, schedules, budget)
 
     def _keep_first_uses(self, phases: Sequence[_Phase]) -> None:
-        """Leave modules as calls would, because other code may read what they stored there."""
+        """Redo the lazy initializations that `module_state` undid, because later code may rely on them."""
         programs = self._subject.scope.module_state.stop_undoing()
         for phase in phases:
             self._enter(phase)

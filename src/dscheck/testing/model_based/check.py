@@ -77,7 +77,7 @@ def _shorten(comparison: Comparison, mismatch: Mismatch, search: RandomSearch) -
 
 
 def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
-    """A hang is undecided: a longer timeout might have ended it."""
+    """Return the result for a mismatch. A hang is undecided, because the adapter may only be slow."""
     model, count = comparison.walker.model, plural(len(mismatch.walk.calls), "step")
     return Conformance(
         verdict=Verdict.UNDECIDED if mismatch.kind == HANGS else Verdict.VIOLATED,

@@ -1,6 +1,7 @@
 """Covers: a few short runs that take every action, every path or every transition of a model.
 
-Each run takes a shortest way to something that is not covered yet, and goes on for as long as more is near.
+A *path* is one way through the code of a model's method (see `walker`). A *transition* is one step from one
+state. Each run takes a shortest way to an uncovered item, and goes on while more uncovered items are near.
 Actions come first, then paths, then transitions, so a small budget is spent on what matters most.
 """
 
@@ -24,6 +25,7 @@ RESET_STEPS: Final = 3
 """What the start of a run costs, in steps of the budget."""
 _MIN_STATES: Final = 20_000
 _STATES_PER_STEP: Final = 10
+"""The search may store this many states for each step of the budget, but at least `_MIN_STATES`."""
 _LOOKAHEAD_STATES: Final = 12
 """How many states are searched for more to cover before a run ends."""
 
@@ -36,15 +38,15 @@ class CoverOptions:
     budget: int
     """The steps of all runs together. It also limits the search."""
     is_budget_firm: bool = True
-    """If not, the runs for actions may exceed it, and those for transitions end at half of it."""
+    """If False, runs for actions may exceed the budget, and runs for transitions stop at half of it."""
     depth: int | None = None
     """No run is longer, and nothing deeper is searched."""
     length: int | None = None
     """No run is longer, unless it needs more steps to reach an action."""
     is_length_firm: bool = True
-    """If not, and the search is cut before `length`, the runs to paths may be twice as long."""
+    """If False, and the search is cut before depth `length`, runs to paths may be twice as long."""
     guards: Collection[Guard] = ()
-    """The guards that can be compared, so that their disabled paths count too."""
+    """The kinds of guard that the adapter can check. Paths that such a guard disables are covered too."""
 
     def __post_init__(self) -> None:
         if self.kind not in COVER_KINDS:
@@ -95,6 +97,7 @@ class Cover:
         self._add_state(walk.states[: len(walk.calls[: self.options.depth]) + 1][-1])
 
     def _add_state(self, state: StateKey) -> None:
+        """Count the disabled paths of a state as covered: the adapter's guards are checked in each state."""
         if self.options.guards and state not in self._visited:
             self._visited.add(state)
             guarded = self._walker.list_guarded(state, self.options.guards)
@@ -167,7 +170,7 @@ class Cover:
     # -- their continuations
 
     def _finish(self, walk: Walk) -> Walk:
-        """Extend a walk by what is near and not covered, and charge it to the budget."""
+        """Extend a walk to nearby uncovered items, and charge it to the budget."""
         self.add(walk)
         self.spent += RESET_STEPS
         length = DEFAULT_LENGTH if self.max_length is None else self.max_length
@@ -181,7 +184,7 @@ class Cover:
         return walk
 
     def _find_nearest(self, start: StateKey, max_steps: int) -> tuple[Call, ...]:
-        """Return the steps to something near that is not covered; none if there is nothing."""
+        """Return the steps to the nearest uncovered item; none if a short search finds no such item."""
         queue: list[tuple[StateKey, tuple[Call, ...]]] = [(start, ())]
         seen = {start}
         for state, steps in queue:
@@ -197,6 +200,7 @@ class Cover:
         return ()
 
     def _select_uncovered(self, state: StateKey, calls: Iterable[Call]) -> Call | None:
+        """Return a call that covers a new action, else a new path, else a new transition."""
         options = self.options
         uncovered = [call for call in calls if (state, call) not in self.taken_transitions]
         new_paths = [call for call in uncovered if call not in self.taken_paths]

@@ -22,7 +22,10 @@ HANGS: Final = "stopped replying in a run of"
 
 
 class DriverError(Exception):
-    """The implementation has refused a step, crashed or stopped replying. `kind` completes a sentence."""
+    """The implementation has differed from the model, crashed or stopped replying.
+
+    `kind` is DIFFERS, CRASHED or HANGS. A headline has it between the names of the adapter and the model.
+    """
 
     def __init__(self, kind: str, *details: str) -> None:
         super().__init__(*details)
@@ -45,7 +48,7 @@ class Driver(ABC):
 
     name: str
     guards: Collection[Guard]
-    """Those of which the adapter can say whether the implementation would pass them."""
+    """The kinds of guard for which the adapter can report whether the implementation allows a step."""
     may_drop_variables = False
     """Whether a variable can be missing from a state by accident, as JSON encoders omit empty values."""
     state_call: str

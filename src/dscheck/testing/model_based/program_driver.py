@@ -48,7 +48,7 @@ class ProgramDriver(Driver):
             process.close(wait=wait)
 
     def finish(self) -> tuple[str, ...]:
-        """Race detectors and sanitizers report through the exit status."""
+        """End the process, and warn of a failing exit status, by which race detectors report."""
         failure = self._process.end_input() if self._process else ""
         self.close(wait=False)
         return (f"{self.name} {failure} at the end of its input",) if failure else ()

@@ -62,7 +62,11 @@ class PythonDriver(Driver):
         return self._former_names.get(step, step)
 
     def _has_hook(self, name: str) -> bool:
-        """The later hooks must be defined, so that an older adapter's `__getattr__` does not supply them."""
+        """Return whether the adapter has this `allows` method.
+
+        An adapter for an earlier release may have a `__getattr__` that accepts any name. So `allows_message`
+        and `allows_choice` count only if they are really defined.
+        """
         if name == "allows":
             return hasattr(self._adapter, name)
         return (
@@ -141,7 +145,7 @@ def _name_nodes(value: Any) -> Any:
 
 
 def _needs_initial(create: Callable[..., Any]) -> bool:
-    """Return whether the adapter has that parameter. With a default, it may mean something else."""
+    """Return whether the adapter requires a parameter `initial`. An optional one may mean something else."""
     try:
         parameter = signature(create).parameters.get(_INITIAL)
     except (TypeError, ValueError):

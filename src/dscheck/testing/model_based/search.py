@@ -19,10 +19,11 @@ if TYPE_CHECKING:
 MAX_DEPTH: Final = 200
 """Without a depth limit, a search is cut here: the values of an unbounded model may grow with each step."""
 _FIRST_PAUSE: Final = 200
+"""After this many states, the engine first pauses so that the number of method runs can be checked."""
 _STATES_PER_RUN: Final = 8
-"""A search may run one method in Python for this many states of its limit."""
+"""Running a method in Python is slow, so a search also ends after `max_states // _STATES_PER_RUN` runs."""
 _ROUNDS: Final = 8
-"""The most searches that follow one that was cut. Together they have the same limits as that one."""
+"""If the first search is cut, at most this many smaller ones follow, each with that part of its limits."""
 _STARTS_PER_ROUND: Final = 8
 
 
@@ -44,6 +45,7 @@ class Round:
         self._start_depth = max(len(walk.calls) for walk in starts)
 
     def learn(self, misses: list[tuple[int, list[int], list[int]]]) -> None:
+        """Run the methods for which the engine has no result in some state, and note the paths they take."""
         walker = self._walker
         for tree, values, _ in misses:
             state = trim_state(values)
@@ -122,6 +124,7 @@ class PathSearch:
         """Beyond `depth` nothing is covered, and beyond `length` only the actions."""
         self.witnesses: dict[Call, Witness] = {}
         self._untried: list[Call] = []
+        """The enabled paths from which no further search has started yet, oldest first."""
         starts = [Walk((state,)) for state in walker.initial]
         self.first = last = self._add(Round(walker, starts, states, MAX_DEPTH if depth is None else depth))
         """The search from the initial states."""

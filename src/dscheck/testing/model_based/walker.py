@@ -2,7 +2,8 @@
 
 A cover must know which *path* each step took through its method. A path is a footprint: the observations and
 choices of one run. The engine reports only the outcome of a step, so the walker keeps its own decision trees,
-in which each path is run only once.
+in which each path is run only once. An *instance* is a method or fault with fixed arguments. Each has one
+decision tree, and `tree` is its index in `System.instances`.
 """
 
 from __future__ import annotations
@@ -100,7 +101,10 @@ class Call:
     instance: Instance
     footprint: Footprint
     guard: Guard | None
-    """What an adapter could be asked about it; None if the network decides, or another path stands for it."""
+    """The kind of guard that an adapter can check for this path.
+
+    None for a fault, for a message that cannot arrive, and for all but the first enabled path of a step.
+    """
 
     @property
     def name(self) -> str:

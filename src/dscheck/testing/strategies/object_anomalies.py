@@ -22,10 +22,10 @@ ANOMALOUS_HANDLINGS: Final[dict[str, tuple[Handling | None, Handling | None]]] =
     "duplicate": (Handling(effects=2), _UNCHANGED),
     "aborted-read": (Handling(FAIL), None),
 }
-"""For each anomaly, how to mishandle a pure update, and how to mishandle an operation that returns what it
-found.
+"""For each anomaly, how to mishandle (an update, an operation that returns what it found).
 
-For example, a dequeue without effect returns the same element twice.
+None means that such an operation is not used. For example, a duplicate is an enqueue that takes effect twice,
+or a dequeue that leaves its element in the queue.
 """
 UNOBSERVABLE: Final[dict[str, tuple[str, ...]]] = {
     "stale-read": ("rate-limiter", "unique-ids", "log", "total-queue"),

@@ -158,6 +158,7 @@ class NatsSession(SocketSession, Consumer):
                     raise OSError(b" ".join(words).decode())
                 case b"MSG" | b"HMSG":
                     break
+        # The words are: MSG or HMSG, subject, subscription, [reply subject], [header size], total size.
         payload = self._strip_crlf(self._reader.read(int(words[-1]) + 2))
         header_size = int(words[-2]) if words[0] == b"HMSG" else 0
         self._headers = dict(re.findall("(?m)^([^:\n]+): (.+)\r", payload[:header_size].decode()))
@@ -214,7 +215,7 @@ class NatsSession(SocketSession, Consumer):
     def cas(self, key: int, old: int | None, new: int) -> bool:
         current, sequence = self._get_message(False, last_by_subj=f"value.{key}")
         if current != old:
-            # from a deposed leader
+            # a deposed leader may have served the read, so False could be a wrong result
             raise NoEffect("the value read differs from the expected one, but may be stale")
         self._publish(f"value.{key}", new, f"Nats-Expected-Last-Subject-Sequence: {sequence}")
         return True

@@ -20,7 +20,7 @@ class SchemaLeftError(DscheckError):
 class Schema:
     """A schema (in MariaDB, a database) that is dropped only if this object created it.
 
-    The connection that created it stays open, so that it can be dropped when the server has none to spare.
+    The server may have no free connection at the end, so the one that created the schema is kept to drop it.
     """
 
     def __init__(self, name: str, connect: Callable[[], Any], error: type[Exception]) -> None:

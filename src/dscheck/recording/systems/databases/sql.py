@@ -106,7 +106,7 @@ class Database(System):
             text = redact(str(error.args[1] if has_code else error), [self.url]).strip()
             message = strip_noise(text.partition("\n")[0]) or type(error).__name__
             advice = find_advice(message) if self.schema_name else ""
-            # the cause is not redacted
+            # the original error may quote the password, so it is not chained
             raise DscheckError(f"{self.label}: {message}{advice and '; '}{advice}") from None
 
     def run_once(self, statement: str) -> list[tuple[Any, ...]]:

@@ -43,7 +43,7 @@ class DatabaseServer(Database):
         return split_nodes(self.url)
 
     def _open(self, **options: Any) -> Any:
-        """Connect plainly; of several nodes, to one that accepts writes. Raises the driver's error."""
+        """Connect without the run's settings; of several nodes, to a primary. Raises the driver's error."""
         if len(self._node_urls) == 1:
             return self._open_node(self.url, **options)
         try:

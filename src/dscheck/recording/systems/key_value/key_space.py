@@ -111,7 +111,7 @@ class KeySpace(ABC):
                 advice = self.endpoints[0].transport_advice
             if node is not None and len(self.endpoints) > 1:
                 message = f"node {list_addresses(self._url)[node]}: {message}"
-            # the cause is not redacted
+            # the original error may quote the password, so it is not chained
             raise DscheckError(f"{self.label}: {message}{advice and '; '}{advice}") from None
 
     def _summarize(self, error: Exception) -> str:

@@ -93,6 +93,7 @@ class MemcachedSession(SocketSession):
         """Compare and set with memcached's CAS token, which changes with every write."""
         if old is None:
             return self._store("add", key, new)
+        # The reply is VALUE, the key, the flags, the size, the CAS token and the value.
         reply = self.run(f"gets {key}")
         return reply[-1] == str(old) and self._store("cas", key, new, reply[4])
 

@@ -116,6 +116,7 @@ class ZooKeeperSession(SocketSession):
         self._socket = open_connection(self._host, self._host.address, self._port)
         self._reader = self._socket.makefile("rb")
         try:
+            # protocol version, last zxid, timeout, session id (0 for a new one), password length, password
             self._exchange(struct.pack(">iqiqi16s", 0, self._last_zxid, _SESSION_TIMEOUT_MS, 0, 16, b""))
         except self.errors as error:
             self.close()

@@ -20,8 +20,8 @@ def has_raised_cancellation(call: CallRecord) -> bool:
 def find_cancellers(operations: RecordedCalls, lines: Sequence[ExecutedLine]) -> list[CallRecord]:
     """Return the calls that may have cancelled an overlapping call on purpose.
 
-    A call that was cancelled itself, raised or timed out is not among them: to pass that on to other callers
-    is a bug.
+    It is a bug if one call's cancellation, error or timeout spreads to other callers. So a call that ended in
+    one of these ways does not count.
     """
     victims = list(filter(has_raised_cancellation, operations))
     return [
@@ -34,7 +34,7 @@ def find_cancellers(operations: RecordedCalls, lines: Sequence[ExecutedLine]) ->
 
 
 def excuse_if_cancelled(call: CallRecord, cancellers: Sequence[CallRecord]) -> CallRecord:
-    """Return the call, marked as cancelled if one of the others may have done that."""
+    """Return the call, marked as cancelled if it raised CancelledError and overlaps one of `cancellers`."""
     is_excused = has_raised_cancellation(call) and any(map(call.overlaps, cancellers))
     return replace(call, was_cancelled=True) if is_excused else call
 
@@ -42,7 +42,11 @@ def excuse_if_cancelled(call: CallRecord, cancellers: Sequence[CallRecord]) -> C
 def _iter_callers_of_cancel(
     operations: Sequence[CallRecord], lines: Sequence[ExecutedLine]
 ) -> Iterator[CallRecord]:
-    """Yield the calls whose code used a method named `cancel`. Marks begin and end each call in turn."""
+    """Yield the calls whose code read an attribute named `cancel`.
+
+    The marks in an actor's lines alternate between the beginning and the end of a call. Calls begin in the
+    order of `operations`.
+    """
     waiting = iter(operations)
     running: dict[str, CallRecord | None] = {}
     for line in lines:

@@ -14,7 +14,7 @@ from dscheck.testing.concurrency.execution import Order
 from dscheck.testing.concurrency.objects.operations import EXIT, CallRecord, are_equivalent
 
 Replay = Callable[[Order, Order], Sequence[CallRecord]]
-"""Runs the calls of the first argument sequentially. It may run the second's afterwards, to fill a cache."""
+"""`replay(order, remaining)` runs `order` sequentially. It may go on with `remaining`, to fill a cache."""
 
 
 class Criterion(Enum):
@@ -46,7 +46,8 @@ class OrderSearch:
     """A backtracking search for a valid sequential order. `order` is the result, or None if there is none.
 
     A cancelled call may or may not have taken effect. A call that blocked forever must also block when it is
-    replayed after all the others. If several did, `block_together` is called with the order and with them.
+    replayed after all the others. Several blocked calls might release one another, as at a barrier, so
+    `block_together(order, blocked)` must confirm that they can all stay blocked.
     """
 
     def __init__(

@@ -1,4 +1,8 @@
-"""Test oracles: check a run's results against the object's own sequential behaviour or a specification."""
+"""Test oracles: check a run's results against the object's own sequential behaviour or a specification.
+
+A *replay* runs the calls one at a time on a new instance. Its *variants* differ in how far the object's own
+threads and tasks get between the calls. An *early timeout* expires although another client could still run.
+"""
 
 from __future__ import annotations
 
@@ -73,7 +77,7 @@ Oracle = Callable[[Sequence[CallRecord]], Violation | None]
 
 _OrderKey = tuple[tuple[object, ...], ...]
 _MAX_VARIANTS: Final = 200
-"""The limit of replays, for one run, that differ in the progress of the object's own threads and tasks."""
+"""The limit of new replays in one search for an explanation of a run."""
 
 
 class SequentialOracle:
@@ -109,9 +113,10 @@ class SequentialOracle:
         )
 
     def _check_progress(self, operations: RecordedCalls) -> Violation | None:
-        """Check a run with an early timeout, whose results no sequential run need have.
+        """Check that no call gets stuck after an early timeout.
 
-        It is a violation only if calls then block or time out, and no sequence of the others leads to that.
+        Sequential runs have no early timeouts, so the results cannot be compared. The run is a violation only
+        if calls then block or time out, and no sequence of the other calls reproduces that for any of them.
         """
         later = [call for call in operations.timed_out if call.invoked > (operations.early_timeout or 0)]
         stuck = [call for call in operations if call.completed is None or call in later]
@@ -140,9 +145,10 @@ class SequentialOracle:
         return self._build_violation(operations, [text])
 
     def _check_ignored_timeout(self, operations: RecordedCalls) -> Violation | None:
-        """Check the results of a run in which a call went on after an early timeout, as if it had the lock.
+        """Detect a call that ignored an early timeout, and went on as if it had acquired the lock.
 
-        The signs are a result that the call also has in a sequential run, and a lost update.
+        Three signs are required: no sequential order explains the run, the call returned what it returns in a
+        replay without waiting, and an update was lost.
         """
         call = operations.timed_out_early
         if not call or call.result is None or call.result is False or self._subject.own_work.total():
@@ -190,7 +196,7 @@ class SequentialOracle:
         return self._build_violation(operations, format_sequential_results(search.dead_ends))
 
     def _has_other_reference(self, operations: Sequence[CallRecord]) -> bool:
-        """Return whether the object's own work or waiting calls explain the results, or may do so."""
+        """Return whether a variant or a run with waiting calls gives the results; True if undecided."""
         subject, level = self._subject, self._level
         if subject.own_work.total():
             for only_delays in (True, False):  # delays alone explain most results, and are far fewer
@@ -219,7 +225,10 @@ class SequentialOracle:
         return self._replays[key]
 
     def _replay_variants(self, order: Order, _: Order, *, only_delays: bool) -> Sequence[CallRecord]:
-        """Return a replay that gives the results of `order`, if any progress of the own work leads to one."""
+        """Return a variant that gives the results of `order`, or no calls if none is found.
+
+        With `only_delays`, the object's own work may be postponed, but is not otherwise reordered.
+        """
         key = _get_key(order)
         pending, seen = [(), self._last_matches.get(key[:-1], ())], set[Schedule]()
         while pending:  # depth first, starting with the schedule that fitted the shorter order
@@ -237,7 +246,7 @@ class SequentialOracle:
             if reproduces(replayed, order):
                 self._last_matches[key] = schedule
                 return replayed
-            # a choice after the first differing result cannot change that
+            # only a choice before the first differing result can change that result
             differing = (
                 call for n, call in enumerate(replayed, 1) if not reproduces(replayed[:n], order[:n])
             )
@@ -352,7 +361,7 @@ def create_specification_oracle(
 def _to_history_record(
     instance: Any, operation: CallRecord, *, timed: bool
 ) -> tuple[dict[str, Any], WatchedCall]:
-    """Convert an operation to the input format of `verify`, and its options. Unless `timed`, all overlap.
+    """Return an operation as a record for `verify`, with its options. Unless `timed`, all records overlap.
 
     A call that raised LookupError counts as returning nothing, and so does a read whose exception is named
     like "not found". A call that raised anything else, was cancelled or blocks forever is indeterminate.
@@ -393,7 +402,7 @@ _MAX_ORDERS: Final = 50
 def find_error_of_race(
     subject: Subject, program: Program, level: Criterion, operations: RecordedCalls
 ) -> BaseException | None:
-    """Return an exception that ended a thread or task of the object, if no sequential run has its like."""
+    """Return an exception that ended a thread or task of the object, if no replay raises its class."""
     for error in operations.own_errors:
         for order in islice(_iter_orders(operations, level), _MAX_ORDERS):
             if type(error) in subject.sequential_errors:

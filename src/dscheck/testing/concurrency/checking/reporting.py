@@ -106,6 +106,7 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
             rows.append(("", f"... {time_slice} context switches", ""))
             continue
         actor = time_slice[0].actor
+        # The first three fields of a line are its actor, file and number.
         is_resumed = time_slice[0][:3] == last_lines.get(actor, ())[:3]
         last_lines[actor] = time_slice[-1]
         for position, line in enumerate(_abridge_lines(time_slice)):

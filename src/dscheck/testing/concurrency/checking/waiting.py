@@ -3,7 +3,7 @@
 A reference run shows which results are correct. Usually it makes one whole call at a time, but that cannot
 reproduce calls that wait for each other, as at a barrier. Here a call may be *parked* while others run.
 
-A call that waits has two steps: it registers, and later ends or is cancelled, as in a dual data structure. In
+A call that waits is *split* in two: it *registers* as a waiter, and later it ends or is cancelled. In
 a reference run, a call is parked only where it cannot go on without another call. So a sleep, or a mutex that
 another running call holds, never splits it. A call that was cancelled may be parked at any `await`.
 
@@ -34,6 +34,7 @@ from dscheck.testing.concurrency.objects.operations import CallRecord, Program, 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
 CallId = tuple[int, int, str]
+"""The client, the position in its program, and the member's name."""
 
 
 def identify(call: CallRecord) -> CallId:
@@ -283,6 +284,7 @@ class WaitingSearch:
         )
 
     def _is_complete(self, steps: Steps, progress: Progress) -> bool:
+        """Return whether each call has ended, is parked if it never ended, or is left out if cancelled."""
         return all(
             (identify(call) in progress.ended or call.completed is None)
             if _find_positions(steps, call)
@@ -291,6 +293,7 @@ class WaitingSearch:
         )
 
     def _is_justified(self, steps: Steps, progress: Progress) -> bool:
+        """Return whether every split and every blocked call has a reason. The module docstring lists them."""
         for call in self._operations:
             positions = _find_positions(steps, call)
             if call.completed is None:
@@ -302,7 +305,7 @@ class WaitingSearch:
                 if not self._is_noticed(steps, call) and not self._is_woken_by_event(steps, call):
                     return False
             elif any(steps[position].move is Move.CANCEL for position in positions):
-                return False  # what a cancellation leaves behind is not a reference
+                return False  # a bug in the clean-up after a cancellation would explain itself
         return True
 
     def _blocks_forever(self, steps: Steps, progress: Progress, call: CallRecord) -> bool:
@@ -314,7 +317,8 @@ class WaitingSearch:
         replayed = self._replay(moved)
         if len(replayed) < len(moved) or not {identify(call), *progress.ended} <= replayed[-1].ended.keys():
             return True
-        # it may be refused at the end only because its registration had changed what the others did
+        # The call ends if it begins last. That shows a lost wake-up, unless it ends with an error and the
+        # other calls now have different results, so that the two runs are not comparable.
         others = [other for other in self._operations if other.completed is not None]
         return replayed[-1].ended[identify(call)].error is not None and not self._matches(
             replayed[-1], others

@@ -31,6 +31,7 @@ _OPERATORS: Final = (
     "__float__",
 )
 _DISCLAIMER: Final = re.compile(r"not thread.?safe|unsafe|caller must|must hold|not synchroni", re.IGNORECASE)
+"""An iteration, in-place operator or setter whose docstring matches this is not used by default."""
 _CONSUMING_NAMES: Final = list_names(lambda one: one.takes_element) | {"get", "popitem", "wait", "recv"}
 """An `__iter__` that uses one of these may remove items or wait, and is then not one operation."""
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
@@ -165,7 +166,7 @@ def list_unused_members(instance: Any) -> list[str]:
 
 
 def _find_view(instance: Any, name: str) -> dict[str, Member]:
-    """Return the members of a property's value if that is only another interface of the object."""
+    """Return the members of a property's value if it is a view: all its attributes refer to `instance`."""
     views = [
         part
         for part in get_attributes(instance).values()

@@ -1,4 +1,9 @@
-"""Undoes a run's writes to variables of modules, classes and their objects, so each run is a first use."""
+"""Undoes the lazy initialization of module and class variables after each run.
+
+A *first use* gives a value to a variable that was missing, None or False, or fills an empty container. It
+happens once in a process, so a race in it could show only in the first run. Undoing it lets every schedule
+test it. Other changes are not undone.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +53,7 @@ _LRU_CACHE: Final = type(cache(bool))
 _MAX_DEPTH: Final = 2
 """Attributes are watched up to this many objects away from a variable."""
 _MAX_PROGRAMS: Final = 100
-"""At the end, this many programs are repeated without undoing, and then only those with a new call."""
+"""This many programs are kept for `stop_undoing`. A further one is kept only if it has a new call."""
 _MAX_ITEMS: Final = 1_000
 """Of a larger container, only the length is watched."""
 _MAX_NESTED_ITEMS: Final = 30
@@ -85,12 +90,12 @@ class _Variable:
 
     @property
     def is_first_use(self) -> bool:
-        """Whether the only change is that a placeholder such as None or False has got a value."""
+        """Whether the saved value is a placeholder or an empty container, so a change is a first use."""
         is_placeholder = any(self._value is one for one in (None, False, _MISSING))
         return is_placeholder or (type(self._value) in _CONTAINERS and not self._contents)
 
     def undo(self) -> Callable[[], None]:
-        """Take back a first use, and return the way to restore it."""
+        """Undo a first use, and return a function that redoes it."""
         value, used = self._value, self._read()
         contents = value.copy() if type(value) in _CONTAINERS else None
         if contents is not None:
@@ -159,7 +164,7 @@ def _iter_attributes(value: Any) -> Iterator[tuple[Any, str, Any]]:
 
 
 def _list_contents(value: Any, depth: int = _MAX_DEPTH) -> list[object] | None:
-    """Return figures that change with a container or the containers in it, or None for another value."""
+    """Return ids and sizes that change if a container or a nested one does; None for any other value."""
     cls = type(value)
     if cls is _LRU_CACHE:
         return [value.cache_info().currsize]
@@ -179,7 +184,7 @@ def _list_contents(value: Any, depth: int = _MAX_DEPTH) -> list[object] | None:
 
 
 def _measure_process() -> tuple[int, ...]:
-    """Return figures that show whether a run has imported or registered something, which stays."""
+    """Return counts that change if a run imports or registers something, which cannot be undone."""
     handlers = logging._handlerList  # type: ignore[attr-defined]
     return len(sys.modules), len(sys.path), len(sys.meta_path), len(handlers), atexit._ncallbacks()
 
@@ -196,7 +201,7 @@ class ModuleState:
         self.kept: set[str] = set()
         """The variables whose changes could not be undone."""
         self._has_finalizers = False
-        """A `__del__` may run long after its run, and rely on what that wrote."""
+        """If so, nothing is undone: a `__del__` may run much later, and rely on what its run wrote."""
         self._last_undo: list[tuple[str, Callable[[], None]]] = []
         self._variables: dict[tuple[int, str], _Variable] = {}
         self._programs: dict[bool, dict[str, Program]] = {False: {}, True: {}}
@@ -225,7 +230,7 @@ class ModuleState:
     def _watch_variable(
         self, owner: Any, name: str, label: str, value: Any, depth: int = 0, *, is_written: bool = False
     ) -> None:
-        """Watch a variable unless it holds only code, and under its label those inside its value."""
+        """Watch a variable, unless it holds only code. Attributes and cells in its value share its label."""
         if (id(owner), name) in self._variables or name.startswith("__"):
             return
         cls = type(value)
@@ -280,7 +285,11 @@ class ModuleState:
                 self.kept |= labels
 
     def run_checked(self, run: Callable[[], _T], are_alike: Callable[[_T, _T], bool]) -> _T:
-        """Return the result of an isolated run. Keep its first uses if they cannot be repeated."""
+        """Return the result of `run`, and check that undoing its first uses did no harm.
+
+        If a variable was undone for the first time, `run` is repeated. If it then raises or gives a different
+        result, the first uses are redone, and never undone again.
+        """
         count = len(self.undone)
         result = run()
         if len(self.undone) > count:

@@ -154,7 +154,7 @@ class Opaque:
 
     value: object
     contents: Any = None
-    """A snapshot of its public data, if only the caller has it. See `result_contents`."""
+    """A snapshot of its public data; None if that is not compared. See `result_contents`."""
 
 
 class Field(NamedTuple):

@@ -37,7 +37,10 @@ def add_contents(snapshot: Any, instance: object) -> Any:
 
 
 def _read(value: Any, shared: set[int], depth: int) -> Opaque:
-    """Return the contents of a value in a new wrapper, which matches anything if it has none."""
+    """Return an `Opaque` with the comparable contents of a value. Contents of None match anything.
+
+    `shared` has the ids of the objects that the object under test refers to, which are not read.
+    """
     cls, contents = type(value), None
     if cls in (str, bytes):
         contents = None if _VOLATILE_TEXT.search(str(value)) else take_snapshot(value)
@@ -57,6 +60,7 @@ def _read_field(cls: type, name: str, value: Any, shared: set[int], depth: int) 
     label, wrapper = f"{cls.__name__}.{name}", _read(value, shared, depth)
     if _ID_WORDS.isdisjoint(name.lower().split("_")):
         return Field(label, wrapper)
+    # Opaque objects are compared by identity, up to a renaming. Interning makes equal ids one object.
     is_plain = type(value) in (int, str, bytes) and wrapper.contents is not None
     return Field(label, Opaque(object(), Opaque(sys.intern(f"{label}={value!r}")) if is_plain else None))
 

@@ -111,11 +111,11 @@ def _get_number(snapshot: Any) -> float | None:
 
 
 def relax_wait_statistics(operations: Sequence[CallRecord]) -> tuple[list[CallRecord], set[str]]:
-    """Return calls whose statistics of waits may be lower in a sequential run, and the names of those.
+    """Return the calls with each statistic of waits replaced by a range, and the statistics' names.
 
-    A lasting statistic may be lower by any amount, and a count of the calls in progress by the number of
-    overlapping calls. Only its name distinguishes such a figure from a count of violations, which is also 0
-    in sequential runs.
+    In a sequential run, a cumulative statistic may be lower by any amount, and a count of the calls in
+    progress by the number of overlapping calls. Statistics are recognised by name, because their values do
+    not distinguish them from a count of violations, which is also 0 in sequential runs.
     """
     names: set[str] = set()
 

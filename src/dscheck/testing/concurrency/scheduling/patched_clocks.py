@@ -76,7 +76,7 @@ def _today(cls: type[date]) -> date:
 
 @contextmanager
 def patch_datetime() -> Iterator[None]:
-    """Make `datetime.now` and its kind read `time.time` during the block.
+    """Make `datetime.now`, `utcnow` and `date.today` read `time.time` during the block.
 
     The built-in classes are changed in place: a subclass would break code that compares or registers types.
     """
@@ -92,5 +92,6 @@ def patch_datetime() -> Iterator[None]:
 
 
 def _set_builtin_attribute(cls: type, name: str, value: object) -> None:
+    """Set an attribute of an immutable class, through the dict behind its read-only `vars`."""
     gc.get_referents(vars(cls))[0][name] = value
     ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))

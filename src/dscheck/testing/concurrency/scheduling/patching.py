@@ -25,6 +25,7 @@ from dscheck.testing.concurrency.scheduling.tasks import create_event_loop
 
 _Setter = Callable[[str, Any], None]
 _Bindings = tuple[_Setter, Iterable[tuple[str, Any]]]
+"""A function that assigns to the names of one namespace or object, and its (name, value) pairs."""
 _MUTABLE_CONTAINERS: Final = (dict, list, deque, set)
 _CONTAINERS: Final = (*_MUTABLE_CONTAINERS, tuple, frozenset)
 _ATOMS: Final = (str, int, float, bool, bytes, type(None))
@@ -35,7 +36,7 @@ _MAX_CONTAINER_SIZE: Final = 1_024
 
 
 class Patcher:
-    """Replaces primitives in modules, and registers the way back with `undo`."""
+    """Replaces primitives in modules. Closing the stack `undo` restores the originals."""
 
     def __init__(self, undo: ExitStack) -> None:
         patches: list[tuple[Any, Any]] = [
@@ -108,6 +109,7 @@ class Patcher:
         self._undo.callback(setter, name, original)
 
     def _restore_new_modules(self, loaded: set[str]) -> None:
+        """Restore the originals in the modules that were imported while the patches were active."""
         originals = self._originals
         for names in _iter_namespaces(sys.modules.keys() - loaded):
             names |= {name: originals[id(value)] for name, value in names.items() if id(value) in originals}

@@ -26,8 +26,9 @@ _Run = TypeVar("_Run")
 
 PREEMPTION_BOUND = 2
 _MAX_GUIDED: Final = 20
-"""A policy deviates from the default scheduler at most this often, because only that one is fair."""
+"""Only the default scheduler is fair, so a policy deviates from it at most this often in a run."""
 _PRIORITY_CHANGES: Final = (2, 3, 4)
+"""The possible numbers of choices in a run at which PCT lowers a priority."""
 SLEEPER: Final = "(sleeper)"
 """Stands for the actor of an option that ends a sleep."""
 EVENT: Final = "(event)"
@@ -91,7 +92,7 @@ class PriorityChoices(GuidedChoices):
     """PCT: runs the actor with the highest random priority, which drops to the lowest at a few choices.
 
     Args:
-        random: The source of priorities and of those choices.
+        random: The source of the priorities, and of the choices at which one drops.
         length: The expected number of choices.
     """
 

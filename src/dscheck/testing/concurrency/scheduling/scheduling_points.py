@@ -182,6 +182,7 @@ class TraceScope:
         self.get_points(frame)
 
     def _admit(self, module: str, file: str) -> bool:
+        """Return whether a module is traced. Prepare its package if that is new."""
         package = module.partition(".")[0]
         if package in TEST_TOOLS or module.startswith("namedtuple_"):
             return False

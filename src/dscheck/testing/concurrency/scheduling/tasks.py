@@ -28,6 +28,7 @@ _STEPS_PER_TIMER: Final = 10
 """Tasks that spin are limited like timers, with this many callbacks counting as one timer."""
 _MAX_CLEANUP_STEPS: Final = 200
 _TIMEOUT_WORDS: Final = ("timeout", "cancel", "release_waiter")
+"""A timer counts as a timeout if the name of its callback contains one of these."""
 
 
 class ScheduledLoop(asyncio.BaseEventLoop):
@@ -209,7 +210,11 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         return self.scheduler.clock.idle_steps > self.scheduler.clock.patience * _STEPS_PER_TIMER
 
     def _list_eligible(self) -> list[asyncio.Handle]:
-        """Return the ready handles that may run next."""
+        """Return the ready handles that may run next.
+
+        These are the starts of clients, and the first other handle. The end of a `sleep(0)` may be overtaken,
+        so the handle after it is eligible too.
+        """
         eligible, is_first = [], True
         for handle in list(self._ready):
             if handle.cancelled():

@@ -135,6 +135,7 @@ class ScheduledThread:
         self.is_preemptible = True
         """False while it is traced only to log its lines."""
         self._is_in_atomic_call = False
+        """Whether it is inside one of `ATOMIC_FUNCTIONS`, where nothing is traced."""
         if body is None:
             self.ident, self.gate = get_ident(), allocate_lock()
             self.gate.acquire()
@@ -385,6 +386,7 @@ class ThreadScheduler:
         self._switch(thread, runnable[picked])
 
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
+        """Run `chosen` in place of `thread`, the caller. If `chosen` waits for a timer, that expires."""
         if chosen.is_ready and not self.is_over and not chosen.is_ready():
             self.clock.advance(chosen.wake_time)
         if chosen is thread:

@@ -9,7 +9,7 @@ from typing import Final
 PATIENCE: Final = 25
 """The number of timers that may expire, while no call ends, before the clock speeds up."""
 FULL_PATIENCE: Final = 1_000
-"""The same for the runs that confirm a result of the faster ones."""
+"""The higher limit for a run that confirms a result which was found with a sped-up clock."""
 _JUMPS: Final = 14
 """The number of growing jumps of the clock. Together they exceed two years."""
 
@@ -20,8 +20,9 @@ MONOTONIC_ORIGIN: Final = ceil(time.monotonic())
 class VirtualClock:
     """The time of one run, which all its threads and tasks share. It passes only when a timer expires.
 
-    If timers keep expiring and no call ends, the sleepers oversleep more and more, so that the deadlines of
-    polling loops pass. After that, the remaining calls count as blocked forever.
+    A polling loop may need very many timers to reach its deadline. So once `patience` timers have expired
+    while no call began or ended, the clock is *hurried*: with each further timer it jumps ahead, four times
+    as far as before. After `_JUMPS` jumps, the remaining calls count as blocked forever.
     """
 
     def __init__(self, patience: int = PATIENCE) -> None:

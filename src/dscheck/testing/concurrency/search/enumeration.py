@@ -1,4 +1,11 @@
-"""The systematic search: each pair of calls, in each state that a short prefix of calls reaches."""
+"""The systematic search: each pair of calls, in each state that a short prefix of calls reaches.
+
+A *case* is such a pair in such a state. Its first call is preempted once, at each point in turn, and the
+second call runs there. Calls are identified by their index in `PairSearch._calls`.
+
+The budget rarely suffices for all preemptions. So each call is first run alone (`probes`), its preemptions
+are ranked by how likely they are to fail (`footprints`), and the likeliest run first.
+"""
 
 from __future__ import annotations
 
@@ -38,8 +45,9 @@ _FAILURE_SHARE: Final = 0.25
 _MAX_OBSERVED: Final = 6
 """For each pair of methods, the number of unexpected final states that are examined with a third call."""
 _DELAYS: Final = {Rank.CONFLICTING: 1, Rank.SIMILAR: 4, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
-"""The first case of a class gets to the preemptions of a rank when this many have got to the conflicting."""
+"""Tasks run in rounds. The n-th case of a class runs the preemptions of a rank in round n * delay."""
 _TRIPLE_DELAY: Final = 6
+"""The delay of the tasks that add any third call (`_Sequel.ANY`)."""
 _UNCHECKED: Final = -1
 """Below every rank."""
 
@@ -56,8 +64,9 @@ class _Sequel(Enum):
     """The further call that the second client makes before the first goes on."""
 
     READ = auto()
-    """One that may return the old half of a partial update."""
+    """A call that may read a part which the preempted call has yet to update."""
     ANY = auto()
+    """Any call that conflicts with the preempted call."""
 
 
 class _Task(NamedTuple):
@@ -66,7 +75,7 @@ class _Task(NamedTuple):
     case: _Case
     rank: Rank
     is_required: bool = False
-    """Whether the pair of methods counts as covered only after this."""
+    """Whether this task must run before its pair of methods counts as covered."""
     sequel: _Sequel | None = None
 
 
@@ -78,7 +87,7 @@ class _Run(NamedTuple):
 class PairSearch:
     """Checks pairs of calls with one preemption, and collects a failure for each pair of methods.
 
-    Cases in which the calls behave alike form a class. One case of each class is checked before the second.
+    Cases whose calls behave alike form a *class*. The classes take turns, so that each is checked early.
 
     Args:
         subject: The object.
@@ -100,7 +109,7 @@ class PairSearch:
         self._prober = Prober(subject, checker, self._calls)
         self._ranks: dict[tuple[int, int, bool], list[Rank]] = {}
         self._waits: dict[int, bool] = {}
-        """For the behaviour of a call, whether it waits at its first lock while that is held."""
+        """By `Probe.behaviour`: whether the call waits for its first lock if another client holds it."""
         self._checked: dict[_Case, Rank] = {}
         """The rank up to which the preemptions of a case have run."""
         self._sequential: dict[_Case, _Run] = {}
@@ -150,7 +159,10 @@ class PairSearch:
         )
 
     def _list_cases(self, probes: Mapping[Prefix, Sequence[Probe]]) -> dict[_Case, tuple[Probe, Probe]]:
-        """Return the cases. Of states that differ only in parts which neither call uses, the first counts."""
+        """Return the cases, each with the probes of its two calls.
+
+        States that differ only in parts which neither call uses share their probes, and so give one case.
+        """
         cases: dict[tuple[Probe, Probe], _Case] = {}
         numbers = range(len(self._calls))
         seconds = [one for one in numbers if not takes_result(self._calls[one])]  # client 2 has no result yet
@@ -232,7 +244,10 @@ class PairSearch:
             self._check_case(case, limit, budget)
 
     def _note_waiting(self, first: Footprint, point: int, second: Probe, run: _Run, sequential: _Run) -> None:
-        """Learn from a run whether a call waits at its first lock, and then does as in a sequential run."""
+        """Learn whether the second call just waits if the first holds its lock, and store that in `_waits`.
+
+        If it does, the run equals a sequential one, so other preemptions under that lock can be skipped.
+        """
         entry = second.footprint.entry
         if not entry or second.behaviour in self._waits or not first.is_exact or first.hands_over:
             return
@@ -257,7 +272,7 @@ class PairSearch:
         return self._sequential[case]
 
     def _examine_final_state(self, case: _Case, preemption: tuple[int, int], run: _Run) -> None:
-        """If no sequential order leaves this state with these results, look for a call that shows it."""
+        """If no sequential order has the run's results and final state, try a third call to expose that."""
         observed, final = self._observed[self._name_pair(case)], run.choices.final
         if final is None or len(observed) >= _MAX_OBSERVED or final.key in observed:
             return

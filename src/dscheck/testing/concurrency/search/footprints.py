@@ -32,6 +32,7 @@ _REFLECTIVE_NAMES: Final = frozenset(
 _MAX_POINTS: Final = 100
 """Only this many points of a call are analysed."""
 _POINTS_PER_SERIES: Final = 4
+"""Of consecutive conflicting points, at most this many keep their rank. The others become SIMILAR."""
 
 
 class Rank(IntEnum):
@@ -40,7 +41,7 @@ class Rank(IntEnum):
     CONFLICTING = 0
     """The other call can run, and one of the two changes what the other uses."""
     SIMILAR = 1
-    """The same, but nearby points stand for this one."""
+    """As CONFLICTING, but a nearby point is tried first, and probably shows the same race."""
     UNLOCKED = 2
     """The other call can run, but no conflict is known."""
     LOCKED = 3
@@ -55,7 +56,7 @@ class Progress(NamedTuple):
     used: frozenset[str]
     changed: frozenset[str]
     locks: frozenset[Lock]
-    """The locks that it has acquired and not released, or the reverse."""
+    """The locks that it has acquired and not released, or released without having acquired them."""
     just_changed: frozenset[str]
     """The parts that it has changed since the previous point."""
 
@@ -69,6 +70,7 @@ class Entry(NamedTuple):
 
     lock: Lock
     used: frozenset[str]
+    """The parts that the call has used before it acquires the lock."""
     choices: int
     """The number of earlier points."""
 
@@ -107,8 +109,10 @@ def rank_preemptions(first: Footprint, second: Footprint, *, second_waits: bool)
     is_exact, entry, other = first.is_exact and second.is_exact, second.entry, second.end
     awaited = entry.lock if entry and second_waits and not overlaps(first.end.changed, entry.used) else None
     ranks = []
+    # the number of points before the first call acquires a lock
     preamble = first.entry.choices if first.entry else 0
     for number, point in enumerate(first.points):
+        # the locks with which the first call keeps the second out at this point
         excluding = frozenset() if first.hands_over else point.locks & first.acquired
         conflicts = overlaps(point.effects, other.used) or overlaps(other.effects, point.used)
         if is_exact and (not conflicts or awaited in excluding):
@@ -124,7 +128,10 @@ def rank_preemptions(first: Footprint, second: Footprint, *, second_waits: bool)
 
 
 def find_partial_updates(writer: Footprint, first_read: Set[str], second_read: Set[str]) -> set[int]:
-    """Return the points just after a change that one read can see, and before one that the other can."""
+    """Return the points at which two reads may see half of an update.
+
+    There, the writer has just changed a part in `first_read`, and will later change one in `second_read`.
+    """
     points: set[int] = set()
     later = writer.end.just_changed
     for number, point in reversed(list(enumerate(writer.points))):
@@ -135,7 +142,7 @@ def find_partial_updates(writer: Footprint, first_read: Set[str], second_read: S
 
 
 def _thin_out(ranks: Sequence[Rank]) -> list[Rank]:
-    """Keep a few evenly spaced points of each long series of conflicting ones. Most races span several."""
+    """Most races span several points, so demote all but a few evenly spaced ones of a conflicting series."""
     thinned: list[Rank] = []
     for rank, group in groupby(ranks):
         length = len(list(group))
@@ -171,7 +178,7 @@ class ProbeChoices(PairChoices):
         self._acquisitions: list[Lock] = []
         self._held = start.held
         self._loaded = {OWN, member}
-        """The names that have been read. Only a step or a truth test looks into them."""
+        """The names that have been read. They count as used from the next step or truth test on."""
         self._used: frozenset[str] = frozenset()
         self._used_before_step = self._used
         self._written: set[str] = set()
@@ -249,7 +256,11 @@ class ProbeChoices(PairChoices):
         self._held = held
 
     def _note_progress(self) -> Progress:
-        """Look at the state. If nothing can be skipped anyway, once is enough to find the locks."""
+        """Return the progress so far.
+
+        The first fingerprint finds the locks. Further ones serve to skip preemptions, so they are taken only
+        while the footprint can still be exact.
+        """
         if self._state is self._start or (self.is_complete and self._is_alone):
             self._note_state(self._take(self._instance, self._locks))
         return self._build_progress(self._locks.list_held())

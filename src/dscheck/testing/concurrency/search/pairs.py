@@ -34,7 +34,7 @@ class PairChoices(GuidedChoices):
         self.alternatives: list[tuple[int, int]] = []
         """The preemptions that were possible once the last call of client 1 had begun."""
         self.preempting_choices = 0
-        """The number of choices from the preemption on at which its actor was taken."""
+        """The number of consecutive choices, from the preemption on, that ran the preempting actor."""
         self.final: Fingerprint | None = None
         self._calls, self._preemption, self._observe = calls, preemption, observe
         self._instance: object = None

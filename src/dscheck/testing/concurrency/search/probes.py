@@ -1,4 +1,7 @@
-"""Finds the states that a few calls reach, and the footprint of each call in each of them."""
+"""Finds the states that a few calls reach, and the footprint of each call in each of them.
+
+A *probe* runs one call alone, after a prefix of calls. `footprints` defines footprints and parts.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from dscheck.testing.concurrency.search.states import Fingerprint, Locks, take_f
 _T = TypeVar("_T")
 
 Prefix = tuple[int, ...]
-"""Calls, by their numbers."""
+"""The calls that lead to a state. A call's *number* is its index in the prober's list of calls."""
 _NO_STATE: Final = Fingerprint({}, frozenset(), frozenset(), is_complete=False)
 
 
@@ -60,6 +63,7 @@ class Prober:
         self._states: dict[Prefix, _State] = {}
         self._by_prefix: dict[tuple[Prefix, int], Probe] = {}
         self._by_parts: defaultdict[int, dict[tuple[str, ...], dict[Hashable, Probe]]] = defaultdict(dict)
+        """The reusable probes: by call, then by the names of the parts used, then by their contents."""
 
     def observe(self, instance: object, locks: Locks) -> Fingerprint:
         """Take a fingerprint, and count that as work."""
@@ -89,7 +93,7 @@ class Prober:
         seen: set[Hashable] = {(initial.fingerprint.key, initial.time)}
         probed: dict[Prefix, list[Probe]] = {}
         level: list[Prefix] = [()]
-        lookalikes: list[Prefix] = []  # only hidden state can distinguish them, so they come last
+        lookalikes: list[Prefix] = []  # their fingerprint is known, but hidden state may differ; tried last
         found = 1
         while level:
             longer: list[Prefix] = []
@@ -153,7 +157,10 @@ class Prober:
         return probe
 
     def _apply(self, prefix: Prefix, probe: Probe) -> Hashable | None:
-        """Return a value that identifies the state after a call, which may have been probed elsewhere."""
+        """Return a key for the state after a prefix and a call; None if the call does not end.
+
+        The probe may come from another state, so only the parts that it changed are taken from it.
+        """
         if probe.after is None:
             return None
         after, changed = probe.after.fingerprint, probe.footprint.end.changed

@@ -37,7 +37,7 @@ from dscheck.testing.concurrency.search.statistics import CallStatistics
 _SPECIFICATION_SECONDS: Final = 2e-3
 """The nominal work of checking one run against a specification."""
 _DEEP_SHARE: Final = 5
-"""One in this many schedules of a program is left to PCT."""
+"""One in this many schedules of a program is random (PCT; see `schedules`)."""
 
 
 class ProgramFailed(Exception):  # noqa: N818 - a test result, not an error
@@ -204,7 +204,10 @@ class ProgramChecker:
     def _confirm(
         self, program: Program, schedule: Schedule, operations: Sequence[CallRecord], violation: Violation
     ) -> None:
-        """Rerun a failing schedule with line tracing, and raise ProgramFailed unless hurry was its cause."""
+        """Rerun a failing schedule with line tracing and full patience, and raise ProgramFailed.
+
+        A hurried clock can cause a false violation (see `VirtualClock`). If the rerun passes, this returns.
+        """
         subject = self._subject
         lines: list[ExecutedLine] = []
         with self._be_patient():

@@ -74,7 +74,7 @@ def build_program_strategy(
 ) -> SearchStrategy[list[list[MethodCall]]]:
     """Return a strategy for programs.
 
-    Of many members, a program often uses only a few, so that their calls meet (swarm testing).
+    With many members, related calls would rarely meet. So some programs use only a few (swarm testing).
 
     Args:
         calls_by_member: A strategy for the calls of each member.
@@ -139,6 +139,7 @@ def _combine_values(
     varied = [position for position, values in enumerate(domains) if len(values) > 1]
     if len(varied) <= _MAX_COMBINED:
         return list(product(*domains))
+    # There are too many combinations, so give the second value to no argument, to all, and to single ones.
     changes = [[], varied, *([position] for position in varied[: 2 * _MAX_COMBINED])]
     return [tuple(values[at in changed] for at, values in enumerate(domains)) for changed in changes]
 

@@ -1,4 +1,8 @@
-"""Fingerprints of the state that clients share, which show whether a step or a call has changed it."""
+"""Fingerprints of the state that clients share, which show whether a step or a call has changed it.
+
+A fingerprint consists of *parts*. A part holds the contents of all attributes and globals with one name,
+flattened into a tuple without addresses, so that it can be compared between runs.
+"""
 
 from __future__ import annotations
 
@@ -33,6 +37,7 @@ from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
 from dscheck.testing.concurrency.scheduling.scheduling_points import OPAQUE_BUILTINS, TraceScope
 
 _MAX_ITEMS: Final = 1_000
+"""The size limit of a fingerprint. That of a larger state is incomplete."""
 _ATOMS: Final = frozenset(
     {
         NoneType,
@@ -83,7 +88,7 @@ class Fingerprint(NamedTuple):
     parts: Mapping[str, tuple[object, ...]]
     """The contents of the attributes and globals, by name. Traced code must name a part to reach it."""
     aliases: frozenset[tuple[str, str]]
-    """The pairs of names of which the first refers to an object that is listed under the second."""
+    """Pairs (a, b) of names, where part a refers to an object whose contents are in part b."""
     held: frozenset[Lock]
     is_complete: bool
     """False if some state may be hidden, such as in a file, a generator or an object written in C."""
@@ -143,7 +148,7 @@ class _Walk:
         self._room = _MAX_ITEMS
 
     def add_variables(self, variables: Iterable[tuple[str, object]]) -> None:
-        """Add each variable to the part of its name. So are the attributes of a traced object in it."""
+        """Add each variable to the part of its name. Attributes of traced objects count as variables too."""
         pending = deque(variables)
         while pending and self._room > 0:
             self._name, value = pending.popleft()

@@ -24,7 +24,7 @@ class Coverage(NamedTuple):
     """How much of the enumeration was done. A case is two calls in a state, of which one is preempted."""
 
     pairs: int
-    """The pairs of members whose likeliest preemptions ran, for each path of either that was seen."""
+    """The pairs of members whose likeliest preemptions ran in one case of each class. See `PairSearch`."""
     all_pairs: int
     cases: int
     all_cases: int
