@@ -19,9 +19,11 @@ from dscheck import (
     Verdict,
     action,
     always,
+    before,
     bound,
     budget,
     choose,
+    every_step,
     lemma,
     prove,
     receive,
@@ -438,3 +440,23 @@ def test_domains_revert_after_too_many_rounds() -> None:
         grown.add([(0, number)])
     assert not grown.is_closed
     assert dict(grown) == {0: (0,)}
+
+
+def test_a_step_property_is_listed_as_unchecked() -> None:
+    class Flip(Model):
+        x: int = var(0)
+
+        @action
+        def flip(self) -> None:
+            self.x = 1 - self.x
+
+        @always
+        def small(self) -> bool:
+            return self.x < 2
+
+        @every_step
+        def grows(self) -> bool:
+            return self.x >= before(lambda: self.x)
+
+    assert prove(Flip()).unchecked_properties == (("grows", "@every_step"),)
+    assert prove(Flip(), strict=True).verdict is Verdict.UNDECIDED

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck._compat.catalogue import translate_names
 from dscheck.checker.notation.inheritance import list_advisory_properties
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED
+from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
@@ -316,7 +316,7 @@ def _select_properties(model: Model, selected: Collection[str] | None) -> list[s
         raise ModelError(f"{model} has no property marked @always, so there is nothing to prove")
     others = {
         declared.name: kind
-        for kind in ("sometimes", "refines", *LEMMAS, *MONITORED, *LIVENESS)
+        for kind in ("sometimes", "every_step", "refines", *LEMMAS, *MONITORED, *LIVENESS)
         for declared in model.declared(kind)
     }
     for name in selected or ():
@@ -334,7 +334,7 @@ def _select_properties(model: Model, selected: Collection[str] | None) -> list[s
 
 def _list_unchecked(model: Model, properties: Collection[str]) -> list[tuple[str, str]]:
     """Return (name, kind) of the properties that the proof does not cover."""
-    kinds = ("always", "refines", *MONITORED, *LIVENESS)
+    kinds = (*SAFETY, *LIVENESS)
     declared = [(method.name, f"@{kind}") for kind in kinds for method in model.declared(kind)]
     ends = [("no deadlock", "@ends")] if model.declared("ends") else []
     return [(name, kind) for name, kind in declared if name not in properties] + ends
