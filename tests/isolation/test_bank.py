@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from dscheck import Recorder
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.isolation.check import check
@@ -165,3 +166,11 @@ def test_a_nil_balance_is_a_violation(format_balances: Callable[[list[Any]], Any
     result = verify(build_bank(format_balances([5, 5]), format_balances([4, None]), moved=1), model=model)
     assert result.verdict is Verdict.VIOLATED
     assert model or "read nil as the balance of account" in str(result)
+
+
+def test_a_decimal_total_is_compared_with_the_initial_one(tmp_path):
+    file = tmp_path / "bank.jsonl"
+    with Recorder(file) as recorder, recorder.call("read") as call:
+        call.result = {"a": Decimal("1.5"), "b": Decimal("2.5")}
+    result = verify(file, model="bank", initial={"a": Decimal("1.5"), "b": Decimal("1.5")})
+    assert result.exit_code == 1

@@ -248,7 +248,7 @@ def _find_wrong_total(history: History, balances: _Balances) -> Anomaly | None:
     if not counts or (len(counts) == 1 and initial_total in (None, *counts)):
         return None
     [(most_common_total, _)] = counts.most_common(1)
-    expected = initial_total if isinstance(initial_total, int) else most_common_total
+    expected = initial_total if isinstance(initial_total, int | Decimal) else most_common_total
     wrong_rows = [row for row, total in sums.items() if total != expected]
     row = wrong_rows[0]
     other = next((row for row, total in sums.items() if total == expected), row)
