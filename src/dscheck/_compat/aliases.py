@@ -85,7 +85,9 @@ def keywords(renamed: Mapping[str, str]) -> Callable[[_Function], _Function]:
     def decorate(function: _Function) -> _Function:
         @wraps(function)
         def with_aliases(*args: Any, **named: Any) -> Any:
-            for former in renamed.keys() & named.keys() if named else ():
+            if not named:
+                return function(*args)
+            for former in renamed.keys() & named.keys():
                 if renamed[former] in named:
                     raise TypeError(
                         f"{function.__name__}() got both {renamed[former]} and its alias {former}"
@@ -129,7 +131,9 @@ def link_methods(cls: type, renamed: Mapping[str, str], *, optional: Collection[
     """
     separate_members(cls, dict.fromkeys(renamed.values(), METHOD), renamed, optional=optional)
     for former, current in renamed.items():
-        for base in cls.__mro__ if _find_original(cls, current) is not _ABSENT else ():
+        if _find_original(cls, current) is _ABSENT:
+            continue
+        for base in cls.__mro__:
             defined = [name for name in (current, former) if name in vars(base)]
             if isinstance(vars(base).get(current), _Separated):
                 break
@@ -194,8 +198,10 @@ class _OverrideRule(NamedTuple):
             if is_override and not (has_old and self._accepts(old, former)):
                 overrides.append(member)
                 break
-            own += [] if member is _ABSENT else [member]
-            overrides += [old] if has_old else []
+            if member is not _ABSENT:
+                own.append(member)
+            if has_old:
+                overrides.append(old)
         return next(iter(own), _ABSENT), next(iter(overrides), _ABSENT)
 
     def _accepts(self, member: Any, name: str) -> bool:
@@ -211,7 +217,9 @@ class _OverrideRule(NamedTuple):
         count = sum(one.kind is one.POSITIONAL_OR_KEYWORD for one in parameters)
         is_bound = isinstance(member, FunctionType | classmethod)
         try:
-            inspect.signature(getattr(member, "__func__", member)).bind(*range(count - (not is_bound)))
+            inspect.signature(getattr(member, "__func__", member)).bind(
+                *range(count if is_bound else count - 1)
+            )
         except (TypeError, ValueError):
             return False
         return True

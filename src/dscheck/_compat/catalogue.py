@@ -276,10 +276,12 @@ class Translator:
     def translate_json(self, data: Any, field: str = "") -> Any:
         """Translate a part of a saved result. `field` is the key under which it stands."""
         if isinstance(data, dict):
+            if field == "start":  # a monitor is a variable with the name of its property
+                data = {self.translate_label(name): value for name, value in data.items()}
             return {key: self.translate_json(value, key) for key, value in data.items()}
         if isinstance(data, list | tuple):
             return [self.translate_json(item, field) for item in data]
         if not isinstance(data, str):
             return data
-        is_label = field in ("label", "name", "properties")
-        return self.translate_label(data) if is_label else self.translate_value(data)
+        has_method_name = field in ("label", "name", "properties", "changes", "beside")
+        return self.translate_label(data) if has_method_name else self.translate_value(data)

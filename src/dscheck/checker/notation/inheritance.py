@@ -162,8 +162,9 @@ def _can_replace(own: Any, original: Any) -> bool:
     arguments = original.__code__.co_argcount
     if isinstance(own, staticmethod):
         arguments -= 1
+    function = own if isfunction(own) else own.__func__
     try:
-        signature(getattr(own, "__func__", own)).bind(*range(arguments))
+        signature(function).bind(*range(arguments))
     except TypeError:
         return False
     return True

@@ -145,5 +145,6 @@ def _has_cr_line_ends(head: bytes) -> bool:
 def _convert_carriage_returns(chunks: Iterator[bytes]) -> Iterator[bytes]:
     follows_cr = False
     for chunk in chunks:
-        yield chunk.removeprefix(b"\n" * follows_cr).replace(b"\r\n", b"\n").replace(b"\r", b"\n")
+        rest = chunk.removeprefix(b"\n") if follows_cr else chunk
+        yield rest.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
         follows_cr = chunk.endswith(b"\r")

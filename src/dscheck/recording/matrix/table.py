@@ -129,7 +129,14 @@ def _build_cell(
     waited = any(execution.waited for execution in executions)
     aborted = any(execution.aborted for execution in executions)
     is_prevented = not anomalous and account.verdict(complete=completed == repetitions) is Verdict.HOLDS
-    mark = "X" if anomalous == repetitions else ("v" if is_prevented else "?") + "w" * waited + "a" * aborted
+    if anomalous == repetitions:
+        mark = "X"
+    else:
+        mark = "v" if is_prevented else "?"
+        if waited:
+            mark += "w"
+        if aborted:
+            mark += "a"
     counts = {"wrong": anomalous, "played": completed}
     return Cell(
         schedule, mark, f"occurred in {anomalous} of {completed} runs", counts, schedule.model, account

@@ -116,11 +116,11 @@ def format_interleaving(lines: Sequence[ExecutedLine]) -> str:
             if line.mark:
                 rows.append(("" if position else actor, f"-- {line.mark}", ""))
                 continue
-            note = (
-                "  (cancelled here)"
-                if line.is_cancellation
-                else "  (resumed)" * (is_resumed and not position)
-            )
+            note = ""
+            if line.is_cancellation:
+                note = "  (cancelled here)"
+            elif is_resumed and position == 0:
+                note = "  (resumed)"
             if line.accesses:
                 note += f"  ({', '.join(_format_access(*one) for one in line.accesses)})"
             source = linecache.getline(line.file, line.number).strip()
