@@ -347,7 +347,7 @@ impl Layout {
     }
 }
 
-/// The home of a slot that has none yet.
+/// The entry in `Grouping::homes` of a slot that is not assigned to a leaf yet.
 pub const NO_LEAF: u32 = u32::MAX;
 
 /// An assignment of slots to leaves.

@@ -1,5 +1,8 @@
 //! An incremental linearizability monitor (Herlihy and Wing 1990), run while a model is explored.
 //!
+//! An operation may take effect before its result is known. The monitor then records a *prophecy*: a
+//! condition that the result must meet when the operation completes.
+//!
 //! A configuration consists of the object's state, the open operations that have taken effect (each with a
 //! prophecy of its result), and the abandoned operations that have not. It represents all configurations that
 //! it can reach by linearizing more operations. Operations are therefore linearized only when a completion

@@ -5,7 +5,7 @@ use crate::model::rules::{Outcome, RuleSet, TreeKind};
 
 const MAX_DENSE_WORDS: usize = 4;
 
-/// `word = word & keep | bits`
+/// A change to the word at index `word` of a state: `new = (old & keep) | bits`.
 #[derive(Clone, Copy)]
 pub struct Edit {
     pub word: u32,

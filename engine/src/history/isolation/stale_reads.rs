@@ -1,8 +1,8 @@
 //! Stale-read checks for the weak isolation levels when the version order is known.
 //!
-//! Each level requires that if t2 is visible to t3, then t3 reads t2's version of a key or a later one. These
-//! are the axioms of Biswas and Enea (OOPSLA 2019), with the version order as the commit order of a key's
-//! writers. Unread versions may be unordered among themselves.
+//! Each level requires that if a writer of a key is visible to a reader of that key, then the reader gets
+//! that writer's version or a later one. These are the axioms of Biswas and Enea (OOPSLA 2019), with the
+//! version order as the commit order of a key's writers. Unread versions may be unordered among themselves.
 
 use super::facts::{Facts, Read, VersionEdge};
 use super::graph::{CycleStep, DependencyGraph, NO_KEY, REAL_TIME, RW, SESSION, WR, WW};

@@ -78,11 +78,11 @@ fn implies_keys(columns: &Columns, declared: &DeclaredFunctions) -> bool {
     })
 }
 
-/// Clears update results that only echo the argument and, in Jepsen histories, the arguments of functions
-/// that take none, unless they may be keys.
+/// Clears the result of an update if it only echoes the argument. In Jepsen histories, also clears the
+/// arguments of functions that take none, unless those arguments may be keys.
 ///
-/// A boolean is never treated as an echo. Other results (a rank, a score, a new sum) may equal the argument
-/// by coincidence.
+/// A result such as a rank or a new sum may equal the argument by coincidence, so only the functions in
+/// `declared.echoing` lose their results. A boolean is never treated as an echo.
 pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunctions) {
     let mark_functions = |names: &[String]| -> Vec<bool> {
         columns.functions.iter().map(|name| names.contains(name)).collect()
@@ -103,8 +103,9 @@ pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunct
 
 /// Returns whether the arguments of the reads may be keys, as in `get "k"` beside `put ["k" 1]`.
 ///
-/// They must all be strings, and not all their own results. A single string may also be a placeholder, unless
-/// another operation has a pair that begins with a string.
+/// Every argument must be a string, and some read must return something other than its argument. If all reads
+/// have the same argument, it may be a mere placeholder, so some operation must then also take a pair that
+/// begins with a string.
 fn reads_name_keys(columns: &Columns, is_read: &[bool]) -> bool {
     let Columns { function, argument, outcome, result, pool, .. } = columns;
     let is_text = |code: i64| matches!(pool.atom_of(code), Some((TEXT, _)));

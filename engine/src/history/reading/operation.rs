@@ -19,7 +19,7 @@ enum FieldValue {
     Code(i64),
     /// The offset of a list of lists. It is parsed later, because its meaning depends on the function.
     Deferred(usize),
-    /// The offset of a form that can be skipped but not parsed. It is an error unless it is a note's.
+    /// The offset of a form that can be skipped but not parsed. Only a note may contain such a form.
     Invalid(usize),
 }
 

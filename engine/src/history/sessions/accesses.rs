@@ -1,4 +1,7 @@
 //! The reads and writes of a register history in columns, with the reads-from relation.
+//!
+//! An *access* is one read or one write of one key. The *source* of a read is the write whose value it
+//! returned.
 
 use std::collections::HashSet;
 

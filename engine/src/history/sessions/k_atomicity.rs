@@ -223,8 +223,8 @@ fn search_orders(
             visited.clear();
         }
         for &index in enabled.iter().rev() {
-            // The version that drops out of the last k must have no read after the next finish, and the
-            // newest version no read more than delta after it.
+            // Two conditions must hold. The oldest of the last k versions, which now drops out, has no read
+            // after `earliest_finish`. The newest has no read more than delta after `earliest_finish`.
             if state.reads[0] > earliest_finish
                 || history.move_earlier(state.reads[k - 1], delta) > earliest_finish
             {

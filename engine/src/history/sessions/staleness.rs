@@ -24,7 +24,7 @@ pub struct VersionIndex<'a> {
     finishes: Vec<i64>,
     /// Per index in `starts`: the earliest (finish, id) from that index on.
     suffix_min_finishes: Vec<(i64, u32)>,
-    /// Per index in `starts`: the two latest (finish, id) up to that index.
+    /// Per index in `starts`: the two latest finishes up to that index.
     prefix_max_finishes: Vec<LatestTwo>,
 }
 

@@ -1,4 +1,7 @@
 //! Direct results as a substitute for missing footprints.
+//!
+//! A *tracked* run of a method records a footprint, which applies to many states. A *direct* run does not
+//! record what it read, so its result applies to one state only.
 
 use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
 use crate::model::rules::{Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
@@ -52,9 +55,9 @@ impl Expander {
         true
     }
 
-    /// Handles a gap in `tree` by its direct result, or else by a request for one if the tree is direct.
-    /// Either replaces the tree's `misses`, which start at position `first`. Returns false if neither
-    /// applies.
+    /// Handles a gap in `tree`, whose misses are `misses[first..]`. If the tree has a direct result, drops
+    /// those misses. Otherwise, if the tree is direct, replaces them by a request for a direct run. Returns
+    /// false if neither applies.
     #[cold]
     pub(super) fn fill_gap_directly(
         &mut self,

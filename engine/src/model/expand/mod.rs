@@ -70,7 +70,7 @@ pub struct Miss {
     pub tree: u32,
     pub picks: Vec<u32>,
     pub values: Vec<u32>,
-    /// Set if the method is to be run directly. Then only `tree` is valid besides.
+    /// Set if the method is to be run directly. In that case `gap`, `picks` and `values` are not valid.
     pub direct: Option<DirectRequest>,
 }
 
@@ -231,7 +231,8 @@ impl Expander {
         while let Some(tree) = self.violated.first_from(from) {
             from = tree + 1;
             self.stale.set_member(tree, true);
-            // Properties are walked next, which updates them. Steps may not be walked at all.
+            // Properties are walked next, which updates their entries in `violated`. A step may not be walked
+            // at all, so its entry is removed here.
             if Phase::of(snapshot.rules.forest.trees[tree as usize].kind) == Some(Phase::Steps) {
                 self.violated.remove(tree);
             }

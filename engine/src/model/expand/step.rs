@@ -24,7 +24,8 @@ pub struct Step {
     pub id: StepId,
 }
 
-/// For each tree, the number of states in which it is enabled, and of its transitions beyond one in each.
+/// Counts for each tree. A state in which the tree has n > 0 transitions counts once in `enabled` and n - 1
+/// times in `extra_branches`.
 #[derive(Default)]
 pub struct StepCounts {
     pub enabled: Vec<u64>,

@@ -1,7 +1,8 @@
 //! A lossy cache of the effect of an outcome on one half of a state.
 //!
-//! A state is a pair of tree nodes. An outcome's effect on one of them depends on that node alone, and the
-//! same halves occur in many states, so most steps need neither the words nor lookups of inner nodes.
+//! The store holds a state as a binary tree, and the two children of its root are the state's *halves*. An
+//! outcome's effect on a half depends on that half alone, and the same halves occur in many states, so most
+//! steps need neither the words nor lookups of inner nodes.
 
 const ENTRIES: usize = 1 << 16;
 

@@ -7,9 +7,11 @@ use crate::model::rules::{Leaf, Observation, RuleSet, Slot, TreeKind};
 
 /// Slots with more values than this have the same triggers for all values.
 const MAX_TABULATED_VALUES: u32 = 64;
-/// The same for slots of which some tree first reads a view, such as the head of a queue.
+/// Replaces `MAX_TABULATED_VALUES` for a slot if some tree begins by reading a view of that slot, such as the
+/// head of a queue.
 const MAX_VIEWED_VALUES: u32 = 1 << 12;
-/// With more observers, such a table would take too long to rebuild.
+/// `MAX_VIEWED_VALUES` applies only to slots that at most this many trees observe. With more, the table would
+/// take too long to rebuild.
 const MAX_VIEWERS: usize = 16;
 
 /// The trees that a slot's new value affects, among those in one word of a set of trees.

@@ -1,4 +1,7 @@
 //! Transition-based generalized Büchi automata, and the letters that they read from a state graph.
+//!
+//! An *eventuality* is a subformula that must come true at some point. Acceptance is stated in terms of
+//! eventualities, and a set of them is a bit mask.
 
 use std::ops::Range;
 
@@ -40,7 +43,8 @@ impl Automaton {
             if transition.required & !letter != 0 || transition.forbidden & letter != 0 {
                 continue;
             }
-            // What such a transition leaves to the next letter are invariants that this letter satisfies.
+            // A transition that postpones nothing leaves only invariants for the next letter. This letter
+            // satisfies them, so it can repeat forever.
             moves.accepts_repetition |= transition.postponed == 0;
             match moves.targets.iter_mut().find(|(target, _)| *target == transition.target) {
                 Some((_, postponed)) => *postponed &= transition.postponed,

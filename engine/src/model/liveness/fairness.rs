@@ -150,8 +150,8 @@ impl Scc<'_> {
     }
 }
 
-/// The condition under which a cycle violates a property: a set of eventualities, one bit each, none of which
-/// all of its steps may postpone.
+/// The condition under which a cycle violates a property. It is a set of eventualities, with one bit for
+/// each. A cycle is accepted if every eventuality is met by at least one of its steps.
 pub trait Acceptance {
     /// Returns false if no accepted cycle can visit the state.
     fn may_repeat(&self, state: u32) -> bool;
@@ -166,7 +166,7 @@ pub trait Acceptance {
     fn postponed_by(&self, step: u32) -> u32;
 }
 
-/// The condition of the fixed forms: the cycle visits a violating state.
+/// The acceptance condition of a `Formula`, which needs no automaton: the cycle visits a violating state.
 struct VisitsViolation<'a> {
     graph: &'a StateGraph,
     property: Formula,

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use crate::util::components::FilteredGraph;
 
-/// Numbered states and steps in compressed sparse row form, without stuttering steps. With a view, a step
-/// can still lead to its own source.
+/// Numbered states and steps in compressed sparse row form, without stuttering steps. If a view merges
+/// several states into one, a step between them still leads to its own source.
 pub struct StateGraph {
     /// The first step of each state, followed by the total number of steps.
     offsets: Vec<u32>,

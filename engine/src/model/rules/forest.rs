@@ -1,4 +1,5 @@
-//! Decision trees of footprints.
+//! Decision trees of footprints. A footprint is one path from a root to a leaf: the observations and choices
+//! of one run of a method, and then its result.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,8 +1,13 @@
 //! The learned behaviour of a model: slots, observations, outcomes and decision trees.
 //!
 //! Everything here is identified by a number. A *slot* is the smallest unit of state, with values `0..size`
-//! and default 0. A *tree* holds the footprints of one method with fixed arguments: inner nodes are
-//! observations or choices, and leaves are results. Python fills the trees; searches only read them.
+//! and default 0. A *footprint* records one run of a Python method: what it observed, which alternative
+//! (*pick*) it took at each choice, and its result. It applies to every state that gives the same
+//! observations.
+//!
+//! A *tree* holds the footprints of one method with fixed arguments: inner nodes are observations or choices,
+//! and leaves are results. A *gap* is a branch that no run has taken yet. Python fills the trees; searches
+//! only read them.
 
 mod direct;
 mod forest;

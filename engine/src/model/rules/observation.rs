@@ -14,7 +14,8 @@ pub enum Observation {
     View(u32),
     /// The number of slots in a group that are not at their default.
     Size(u32),
-    /// Unlike a list of all members, the value stays valid when the group grows.
+    /// The 1-based position of the first member of a group after position `after`, or 0 if there is none.
+    /// Unlike a list of all members, this value stays valid when the group grows.
     Next { group: u32, after: u32 },
 }
 

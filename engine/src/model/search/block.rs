@@ -206,8 +206,9 @@ impl Block {
         self.mode == BlockMode::Inspect || self.take_steps(context, expander, batch, index)
     }
 
-    /// Expands a state although an earlier one waits for Python, if it needs no query and has nothing to
-    /// report. That saves evaluating it twice. Returns false if its queries remain to be collected.
+    /// Expands a state while an earlier state waits for Python, which saves evaluating the later state twice.
+    /// This applies only to a state that needs no query and has nothing to report. Returns false if the
+    /// caller must still collect its queries.
     fn try_expand_ahead(
         &mut self,
         context: &Context,

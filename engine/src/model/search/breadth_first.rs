@@ -183,7 +183,8 @@ impl BreadthFirst {
                 Some((finding, _)) if finding.is_about_step() => mode = mode.without_steps(),
                 Some(_) => break,
                 None if session.journal.as_ref().is_some_and(Journal::is_checkpoint_due) => {
-                    // a resumed search may keep everything in memory, and would miss duplicates
+                    // A resumed search may keep all states in memory and then never looks for duplicates, so
+                    // they are removed before the checkpoint.
                     self.backend.deduplicate(session)?;
                     self.levels.write_checkpoint(session);
                 }
@@ -260,7 +261,8 @@ impl BreadthFirst {
 
     /// Returns a shortest trace to a state.
     pub fn trace_to(&self, space: &StateSpace, state: u64) -> Vec<TraceStep> {
-        // a small space: a lookup among all states may scan the disk for hours
+        // A lookup among all states may scan the disk for hours, so the trace is built in a space that holds
+        // only the states of the path.
         let mut path_space = StateSpace::new(Arc::clone(&space.rules));
         for state in self.ancestry(state) {
             path_space.insert(&self.backend.values(space, state));

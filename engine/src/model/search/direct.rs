@@ -1,4 +1,7 @@
 //! Queries for direct runs, and the choice between them and tracked runs.
+//!
+//! A *tracked* run of a method records a footprint, which applies to many states. A *direct* run gives a
+//! result for one state only. A *direct tree* is a tree whose gaps are filled by direct runs.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};

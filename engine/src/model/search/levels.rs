@@ -1,7 +1,8 @@
 //! The progress of a breadth-first search: its levels, counts and findings.
 //!
-//! States are numbered in order of discovery, so a level is a range of numbers. Levels are processed in
-//! windows.
+//! States are numbered in order of discovery, so a level is a range of numbers. A level is processed in
+//! *windows*: ranges of states that are all expanded before their successors are stored. A window is split
+//! into *blocks*, which run in parallel.
 
 use std::ops::Range;
 use std::time::{Duration, Instant};

@@ -1,7 +1,8 @@
 //! Batched lookups of successors in the store.
 //!
-//! A lookup misses the CPU cache twice: in the index, and at the key. Each stage here prefetches for a whole
-//! batch what the next stage reads. Stages select successors by bit masks: branches would be mispredicted.
+//! A lookup misses the CPU cache twice: in the index, and at the key. Lookups therefore run in stages over a
+//! whole batch, and each stage prefetches what the next one reads. Branches would be mispredicted, so the
+//! stages select successors by bit masks.
 
 use crate::model::expand::{
     Expander, MissingUpdate, Snapshot, Step, Successor, Target, edit_few_words, members,

@@ -49,7 +49,8 @@ pub enum FindingKind {
     Initial,
     /// No step is enabled, and the state is not a valid terminal state.
     Deadlock,
-    /// The tree before this one is not symmetric, so the reduced search proves nothing.
+    /// A symmetry check failed, so the reduced search proves nothing. The finding's tree is the check, and
+    /// the tree numbered just before it is the asymmetric method.
     Asymmetric,
 }
 

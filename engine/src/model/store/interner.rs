@@ -68,7 +68,7 @@ const MAX_LOAD: (usize, usize) = (5, 6);
 const GROWTH_FACTOR: (usize, usize) = (4, 3);
 /// The number of keys to prefetch ahead in bulk insertions.
 const PREFETCH_DISTANCE: usize = 32;
-/// The number of keys from which another thread pays.
+/// The minimum number of keys per thread when the index is rebuilt in parallel.
 const KEYS_PER_THREAD: usize = 1 << 16;
 
 impl<K: Key> Interner<K> {
@@ -302,7 +302,7 @@ impl<K: Key> Interner<K> {
         }
     }
 
-    /// Adds all keys to the empty index. Each thread fills other parts of it.
+    /// Adds all keys to the empty index. The threads fill disjoint parts of it.
     fn index_in_parallel(&mut self, threads: usize) {
         let (keys, buckets, mask) = (&self.keys[..], self.index.len(), self.number_mask());
         let part_len = buckets.div_ceil(threads);

@@ -1,4 +1,5 @@
-//! The states that a view merges with earlier ones.
+//! The states that a view merges with earlier ones. Here a *view* is a function of the whole state, as in
+//! TLC: states with equal views count as one.
 
 use std::ops::Range;
 

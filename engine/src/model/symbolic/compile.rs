@@ -93,7 +93,7 @@ pub struct CompiledGap {
 #[derive(Default, Clone)]
 struct NodeCache {
     paths: FastMap<NodeId, Arc<CompiledPath>>,
-    /// Each with the number of children that its node had.
+    /// For each node with a gap: its number of children when the gap was compiled, and the compiled gap.
     gaps: FastMap<NodeId, (usize, CompiledGap)>,
 }
 

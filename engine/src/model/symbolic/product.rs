@@ -45,11 +45,11 @@ struct GroupCounter {
 }
 
 enum CounterKind {
-    /// The group's size. For `Is`, the number counts the members still needed; for `NotAmong`, those seen so
-    /// far.
+    /// The group's size. Under the constraint `Is`, the counter holds the number of members still needed.
+    /// Under `NotAmong`, it holds the number seen so far.
     Size,
-    /// The 1-based position of the first member. The number is the least position seen so far, or 0 for none,
-    /// because the variable order can differ from the group's order.
+    /// The 1-based position of the first member. The variable order can differ from the group's order, so the
+    /// counter holds the least position seen so far, or 0 for none.
     First,
 }
 

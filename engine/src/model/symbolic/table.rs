@@ -1,4 +1,7 @@
 //! The relations of all rules, indexed by their top position and the value that they admit there.
+//!
+//! A relation's *top position* is the first position in the variable order that it reads or writes. A *probe*
+//! tests whether a set has a state of some kind, such as one that violates a property (see `compile`).
 
 use super::abort::AbortFlag;
 use super::compile::FootprintId;

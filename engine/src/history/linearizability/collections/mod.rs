@@ -7,6 +7,8 @@
 //! A *put* inserts a value, a *take* removes one, and a *read* peeks at one. An operation's *window* bounds
 //! its linearization point. All algorithms here use *presence intervals*: a value must be in the collection
 //! from the end of its put's window to the start of its take's window.
+//!
+//! Invocations and completions have consecutive positions. *Gap* g lies between positions g and g + 1.
 
 mod bag;
 mod coverage;

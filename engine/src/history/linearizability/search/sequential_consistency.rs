@@ -32,7 +32,8 @@ struct Move {
     state: u32,
 }
 
-/// An operation that may go next. `process` and `index` are as in `Move`.
+/// An operation that may go next. The lowest `priority` is tried first. `process` and `index` are as in
+/// `Move`.
 #[derive(Clone, Copy)]
 struct MoveCandidate {
     priority: i64,

@@ -19,8 +19,9 @@ pub struct Drain {
     /// returned.
     pub has_ties: bool,
     notes: Vec<u8>,
-    /// The row count after the last drain and the size after the last pool compaction. Each step is repeated
-    /// only once its figure has doubled, which amortises the cost.
+    /// The row count after the last drain, and the size after the last pool compaction. To amortise their
+    /// cost, the next drain waits until the row count has doubled, and the next compaction until the size
+    /// has.
     kept_rows: usize,
     kept_size: usize,
 }

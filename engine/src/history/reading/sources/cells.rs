@@ -69,7 +69,8 @@ pub struct ColumnBuilder {
     index: Table,
     /// The codes of the cells that `pack` accepts, while there are few. It is faster than `index`.
     short_cells: FastMap<u64, i32>,
-    /// Rows that wait for the slot of their hash to arrive in the cache.
+    /// Cells that are not interned yet. They are looked up in batches, so that their CPU cache misses
+    /// overlap.
     pending: Cells,
     pending_hashes: Vec<u32>,
 }
