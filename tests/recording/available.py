@@ -16,6 +16,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.clocks import Clock
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import NamespaceNetwork
+from dscheck.recording.processes import find_program
 
 REQUIREMENTS = {
     "sqlite": ("sqlite3", ""),
@@ -57,6 +58,10 @@ def _probe(create: Callable[[], Clock | Network]) -> str:
     return ""
 
 
+def _create_clock() -> Clock:
+    return Clock(find_program("libfaketime.so.1", "usr/lib/*/faketime", package="libfaketime"))
+
+
 def _create_one_namespace() -> Network:
     return NamespaceNetwork(1)
 
@@ -74,7 +79,7 @@ def require_network() -> None:
 
 def require_clock() -> None:
     """Skip the running test where libfaketime is missing."""
-    if reason := _probe(Clock):
+    if reason := _probe(_create_clock):
         pytest.skip(reason)
 
 

@@ -123,8 +123,9 @@ def restore_names(cls: type, is_unrelated: Callable[[type, str], bool]) -> None:
     for base in reversed(cls.__mro__):
         restored: dict[str, str] = {}
         for former, current in list_renamed_methods(base).items():
-            _remove_forwarding(base, former, current)
             is_overridden = any(defines(one, former) for one in base.__mro__)
+            if not is_overridden:
+                _remove_forwarding(base, former, current)
             is_taken = is_unrelated(base, current) or (is_overridden and _user_defines(base, current))
             if is_taken or accesses_self(base, {former}, "STORE_ATTR"):
                 restored[current] = former
