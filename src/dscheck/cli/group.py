@@ -69,7 +69,7 @@ class LazyGroup(click.Group):
         return list(_COMMANDS)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem[str]]:
-        """Complete command names without importing every command, as click's version does."""
+        """Complete command names from `_COMMANDS`. Click's own method would import every command."""
         commands = [
             CompletionItem(name, help=summary)
             for name, summary in _COMMANDS.items()
@@ -129,13 +129,13 @@ class LazyGroup(click.Group):
             return super().invoke(ctx)
 
     def _format_option(self, ctx: click.Context, name: str, value: str) -> str:
-        """Format an option for a message, so that the running command accepts it or another one is named."""
+        """Spell an option for a message as the user must type it in the running command."""
         command = self.get_command(ctx, ctx.invoked_subcommand or "")
         flags = {flag for param in command.get_params(ctx) for flag in param.opts} if command else set()
         flag, text = format_flag(name, ""), format_flag(name, value)
         if qualify_flag(flag) in flags:  # a parameter of the model has taken the flag
             return qualify_flag(text)
-        if ctx.invoked_subcommand == "record" and flag not in flags:  # the advice comes from its check
+        if ctx.invoked_subcommand == "record" and flag not in flags:  # an option of `verify` only
             return f"dscheck verify {text}"
         return text
 

@@ -86,6 +86,7 @@ def _contains_phrase(name: str, model: type[Model], query: str) -> bool:
 
 def _index_words(name: str, model: type[Model]) -> dict[str, int]:
     """Return the highest weight of each word stem in a model's texts."""
+    # In ascending order, a stem's highest weight is the last to be stored.
     texts = sorted(_iter_weighted_texts(name, model))
     return {stem: weight for weight, text in texts for stem in _extract_stems(text)}
 
@@ -105,5 +106,5 @@ def _describe_mutant(mutant: type[Model]) -> str:
 
 
 def _extract_stems(text: str) -> set[str]:
-    words = {*_PART_OF_WORD.findall(text), *re.findall(r"\w+", text)} - {"least"}  # it would match "lease"
+    words = {*_PART_OF_WORD.findall(text), *re.findall(r"\w+", text)} - {"least"}  # "lease" would find it
     return {_SUFFIX.sub("", word.lower()) for word in words}

@@ -72,7 +72,7 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
 
 def _list_further_levels(datatype: str, requested: str) -> tuple[str, ...]:
     """Return the levels that also decide the verdict, because `requested` overlooks lost data."""
-    if datatype == "bank":  # its history cannot decide weak levels
+    if datatype == "bank":  # a bank history cannot decide weak levels
         return tuple(BANK_LEVELS)
     if datatype == "log" and requested in ("linearizable", "sequentially-consistent"):
         return ("at-least-once",)  # a poll may always return nothing
@@ -80,7 +80,7 @@ def _list_further_levels(datatype: str, requested: str) -> tuple[str, ...]:
 
 
 def _find_lost_writes(result: Verification, history: History, requested: str) -> Verification | None:
-    """Return the results with `eventual`, if the final reads after a fault violate it.
+    """Return `result` plus the level `eventual` if the final reads after a fault violate it; else None.
 
     A level without real time, such as serializability, can order those reads before the lost writes.
     """
@@ -88,7 +88,7 @@ def _find_lost_writes(result: Verification, history: History, requested: str) ->
         return None
     if result.level_result(requested).verdict is Verdict.VIOLATED:
         return None
-    with suppress(DscheckError):  # it does not apply to the data type
+    with suppress(DscheckError):  # `eventual` may not apply to the data type
         extended = _include_level(result, history, "eventual")
         if extended.level_result("eventual").verdict is Verdict.VIOLATED:
             return extended
@@ -96,7 +96,7 @@ def _find_lost_writes(result: Verification, history: History, requested: str) ->
 
 
 def _find_consistency_name(system: type[System], level: str) -> str | None:
-    """Return the level's name for `verify`: as declared, as the system or a base class means it, or as is."""
+    """Return the level's name for `verify`. Try `consistency_names`, `SYSTEM:LEVEL`, then `level` itself."""
     if level in system.consistency_names:
         return system.consistency_names[level]
     qualified = (f"{cls.name}:{level}" for cls in system.__mro__ if hasattr(cls, "name"))
@@ -128,6 +128,7 @@ def _include_level(default: Verification, history: History, level: str) -> Verif
 
 
 def _explain_substitute(result: Verification, reason: str) -> Verification:
+    """Add a remark that the default levels were checked instead of the requested one, and why."""
     levels = [level for level in result.requested_levels if level != CRASH_FREE]
     remark = f"{reason}; checked {join_with_and(levels)} instead"
     return replace(result, remarks=(*result.remarks, remark))

@@ -38,7 +38,7 @@ def warn_if_too_large(
 
 
 def advise_larger_sizes(model: type[Model], params: Mapping[str, Any], reference: str) -> Iterator[Line]:
-    """Yield a command for each other size that mutants need, if `params` are the defaults."""
+    """If `params` are the defaults, suggest the other sizes that the model's mutants need to be caught."""
     defaults = {name: param.default for name, param in model.parameters().items()}
     if params != defaults:
         return
@@ -47,6 +47,7 @@ def advise_larger_sizes(model: type[Model], params: Mapping[str, Any], reference
         assert mutant.caught is not None
         caught = mutant.caught.params
         changed = {name: value for name, value in caught.items() if value != defaults.get(name, value)}
+        # A changed flag or text has no order, and counts as larger.
         is_larger = any(type(value) is not int or value > defaults[name] for name, value in changed.items())
         if is_larger or (changed and mutant.caught.needs_params):
             flags = " ".join(_format_flag(name, changed[name]) for name in defaults if name in changed)

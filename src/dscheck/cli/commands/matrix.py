@@ -108,6 +108,7 @@ def _compute_cell(schedule: Schedule, level: str) -> Cell:
     model = Isolation(**{**mutant(**mutant.caught.params).params, "level": level})
     result = explore(model, properties=[mutant.breaks])
     steps = len(result.trace.steps) if result.trace else None
+    # "X5": the anomaly occurs in 5 steps. "v": the level prevents it. "?": undecided.
     mark = {Verdict.VIOLATED: f"X{steps}", Verdict.HOLDS: "v"}.get(result.verdict, "?")
     options = [f"--{name} {value}" for name, value in model.params.items()]
     command = " ".join(["isolation", *options, f"--property {mutant.breaks}"])

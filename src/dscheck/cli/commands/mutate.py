@@ -62,6 +62,7 @@ def mutate(
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
     warn_if_too_large("mutate", model, params, options)
+    # Also accept the former names of catalogue classes and methods.
     only += tuple(translate_words(model, text) for text in only)
     select = (lambda mutation: any(text in mutation.key for text in only)) if only else None
     with usage_errors(), located_errors(model), progress_line(progress, _format_progress) as on_progress:

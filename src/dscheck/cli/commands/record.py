@@ -220,7 +220,7 @@ def _build_command_faults(options: dict[str, Any]) -> list[CommandFault]:
 
 
 def _prepare_check(run: Run, *, strict: bool) -> Callable[[Path, str], Verification]:
-    """Return the check of a run's folder at a level. Misspelt level names are rejected now."""
+    """Reject misspelt level names now, and return a function that checks a run's folder at a level."""
     from dscheck.cli.run_check import check_run, validate_level_names  # lazily: the checkers load slowly
 
     validate_level_names(run.database, run.workload.verify_level)

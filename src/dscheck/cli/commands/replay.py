@@ -40,6 +40,7 @@ _outputs: Final = Outputs(*DIAGRAMS)
 _ORIGIN_SHAPE: Final = {
     "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
 }
+"""The fields of a saved result that identify its model. A key that ends in `?` is optional."""
 _KEYS: Final = {
     **dict.fromkeys(("", "\r", "\n", " ", "n", "\x1b[C", "\x1b[B"), 1),
     **dict.fromkeys(("b", "p", "\x7f", "\x1b[D", "\x1b[A"), -1),

@@ -45,7 +45,8 @@ def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> Non
 
 
 def _drop_strictness(arguments: list[str]) -> list[str]:
-    """Remove the stored one of two opposite flags.  A plain `--strict` comes last: it may be the model's."""
+    """Remove the stored `--strict` or `--allow-vacuous`, so that the newly given opposite applies."""
+    # A plain `--strict` may be a parameter of the model, so it is tried last.
     flags = (qualify_flag("--strict"), qualify_flag("--allow-vacuous"), "--allow-vacuous", "--strict")
     stored = next((flag for flag in flags if flag in arguments), None)
     return [argument for argument in arguments if argument != stored]

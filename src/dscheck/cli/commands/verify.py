@@ -128,6 +128,7 @@ def _may_succeed_out_of_core(result: Verification) -> bool:
         result.abort_reason,
         *(level.covered for level in result.filter_by_verdict(Verdict.UNDECIDED)),
     ]
+    # Only linearizability without transactions (micro-operations) can be checked in partitions.
     is_local = set(result.requested_levels) <= {LEVEL} and result.history.micro is None
     return (
         is_local

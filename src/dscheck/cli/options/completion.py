@@ -40,7 +40,7 @@ def complete_models(_: click.Context, __: click.Parameter, prefix: str) -> Compl
     if "-" in prefix:
         candidates = [name.replace("_", "-") for name in candidates]
     matches = [*_filter_by_prefix(prefix, candidates), *_complete_files(prefix)]
-    # the shell then descends into the folder and adds no space
+    # For a single folder, the type "dir" makes the shell descend into it and add no space.
     if len(matches) == 1 and matches[0].endswith("/"):
         return [CompletionItem(prefix, type="dir")]
     return list(map(CompletionItem, matches))

@@ -35,7 +35,7 @@ _TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
 
 
 def reading_options(command: Callable[..., Any]) -> Any:
-    """Add the options of `read_history` to a command, and `--draft-mapping`, which replaces its work."""
+    """Add the options of `read_history`, and `--draft-mapping`, which runs instead of the command."""
     add_options = stack(
         option(
             _SECTION,
@@ -140,7 +140,7 @@ def options_as_flags(format_flag: str) -> Iterator[None]:
 
 
 def _load_mapping(_: click.Context, __: click.Parameter, reference: str | None) -> Callable[..., Any] | None:
-    """Import the mapping before the outputs are checked, so that none can replace its file."""
+    """Import the mapping while parsing, so that `check_output_path` protects its file as an input."""
     return None if reference is None else load_mapping(reference)
 
 

@@ -135,7 +135,7 @@ class ModelCommand(SectionedCommand):
         """
         options = [param for param in self.params if isinstance(param, click.Option) and not param.is_flag]
         flags = {flag for option in options for flag in (*option.opts, *getattr(option, "aliases", ()))}
-        shared = flags - reserved(self)  # in a model, these may be switches, which take no value
+        shared = flags - reserved(self)  # a model may redefine these as switches, without a value
         with_value = flags | set(map(qualify_flag, shared))
         words, mutant, after_shared = [], "", {}
         for before, arg in pairwise(["", *args]):
@@ -147,6 +147,7 @@ class ModelCommand(SectionedCommand):
                 words.append(arg)
         if reference := next(filter(is_reference, words), None):
             return reference, mutant
+        # In `--flag WORD`, WORD is the model if that model redefines the flag as a switch.
         for flag, word in after_shared.items():
             if may_load and _has_switch(word, flag):
                 return word, mutant

@@ -24,7 +24,7 @@ _RESERVED: Final = {
     "prove": "mutant property k houdini search time memory json html progress no-progress",
     "sweep": "mutants depth time memory jobs into json",
 }
-"""By command.  Never add a flag: that would break models with a parameter of its name."""
+"""The reserved flags of each command. Never add one: that would break models with a parameter so named."""
 
 
 def reserved(command: click.Command) -> set[str]:
@@ -62,7 +62,7 @@ def merge_options(
 def _yield_flags_to_model(
     option: SectionedOption, taken: set[str], reserved_flags: set[str]
 ) -> SectionedOption:
-    """Return a copy of the option that accepts its qualified flags, and none that a model has taken."""
+    """Return a copy of the option that also accepts `--dscheck-NAME`, and drops the flags in `taken`."""
     if reserved_flags.issuperset([*option.opts, *option.aliases]):
         return option
     aliases = [alias for alias in option.aliases if taken.isdisjoint(alias.split("/"))]

@@ -26,6 +26,7 @@ class SectionedOption(click.Option):
     def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
         """Register the aliases too, on a copy, because the help lists the flags of the original."""
         with_aliases = copy(self) if self.aliases else self
+        # The alias of a switch has the form `--name/--no-name`.
         pairs = [alias.partition("/") for alias in self.aliases]
         with_aliases.opts = [*self.opts, *(on for on, _, _ in pairs)]
         with_aliases.secondary_opts = [*self.secondary_opts, *(off for _, _, off in pairs if off)]

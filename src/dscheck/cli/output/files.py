@@ -52,7 +52,7 @@ def check_output_path(file: Path, hint: str, inputs: Iterable[Path] = ()) -> Non
 def check_replaceable(file: Path, hint: str, kind: str) -> None:
     """Refuse an existing file unless it may be this command's earlier output of this kind (see `signatures`).
 
-    A shell pattern after an output option, or a forgotten target, puts an input in the place of the output.
+    This protects inputs: in `--json *.json`, or if the target is forgotten, an input becomes the output.
     """
     if is_stdout(file) or not file.is_file():
         return

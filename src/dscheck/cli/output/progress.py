@@ -92,7 +92,7 @@ class _ProgressLine:
 
 
 def _measure_stderr() -> int:
-    """Return the columns of standard error. `shutil` measures standard output, which may be a pipe."""
+    """Return the width of standard error. `shutil` measures standard output, which may be a pipe."""
     try:
         return os.get_terminal_size(sys.stderr.fileno()).columns or _DEFAULT_COLUMNS
     except OSError:

@@ -83,7 +83,7 @@ _REPORTS: Final = {
     "conform": {"json": _json(CONFORMANCE), "html": _TRACES["html"], "itf": _TRACES["itf"]},
     "verify": {"json": _json(VERIFICATION), "html": _page(b":root { --wr:"), "junit": _JUNIT},
 }
-"""By command and output option.  No history begins like any of them."""
+"""The signatures of reports, by command and output option. No history begins like any of them."""
 
 _HISTORIES: Final = {
     "jsonl": rb'\{"dscheck": \d+, "exact": true, "order": "line"[},]',
@@ -100,7 +100,7 @@ _HISTORIES: Final = {
     "polylin": rb"# \w+\n",
     "timekiller": rb'\[\n(\{"tid": 0, "sid": |\n\])',
 }
-"""By format.  An original history can begin in the same way, so a match proves nothing."""
+"""The signatures of `convert` output, by format. A user's original history can match too."""
 
 
 def get_signature(kind: str, command: str) -> bytes | None:

@@ -35,6 +35,7 @@ from dscheck.models.commit.two_phase_commit import RM, Abort, Commit, CommitProt
 
 Ballot = NewType("Ballot", int)
 Fate = Literal["prepared", "aborted"]
+"""The value that the Paxos instance of a resource manager chooses."""
 
 
 class Vote(NamedTuple):
@@ -80,13 +81,16 @@ class Acceptor(Node):
     """A voter in every instance."""
 
     promised: dict[RM, int] = var(each(0))
+    """For each instance, the highest ballot that it has promised or voted in."""
     last: dict[RM, Vote] = var(each(NO_VOTE))
+    """For each instance, its vote with the highest ballot."""
 
 
 class Leader(Node):
     """All leaders as one node, which is sound because each ballot belongs to one of them."""
 
     proposed: set[tuple[RM, Ballot]] = var(set())
+    """The instances and ballots for which phase 2a was sent."""
 
 
 class PaxosCommit(CommitProtocol):

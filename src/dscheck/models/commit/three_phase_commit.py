@@ -39,6 +39,7 @@ class Participant(Node):
 
     @property
     def may_commit(self) -> bool:
+        """Whether it has reached the pre-committed state."""
         return self.state in ("pre-committed", "committed")
 
 

@@ -35,6 +35,7 @@ class _Notes:
     is_restarting: bool = False
     has_pre_voted: bool = False
     conf: Any = None
+    """Its last configuration, as logged: the ids of the voters and of the outgoing voters."""
     sent: int = 0
     """The number of messages since its last Ready."""
 
@@ -161,7 +162,7 @@ def _read_send(
         case "MsgAppResp" if not m["index"] and not m["reject"]:
             return [Reading(node=own.node, before=facts), step("report_term", m["dst"])]
         case "MsgVoteResp":
-            del facts["vote"]  # it is logged before the vote is noted
+            del facts["vote"]  # etcd logs the response before it records the vote
     return [Reading(node=own.node, before=facts)]
 
 
@@ -175,8 +176,10 @@ def _read_state_change(event: Any, own: _Notes, facts: dict[str, Any]) -> list[R
     if own.is_restarting:
         own.is_restarting = False
         return [Reading(node=s, before=facts)]
+    # Either the message that it has just received made it a follower, or it steps down in a separate step.
     in_a_receipt = Reading(node=s, before={"term": facts["term"], "role": facts["role"]})
     readings = [in_a_receipt, Reading("step_down", [s], after=facts)]
+    # The model has no pre-vote messages, so a term learned from one is reached by `learn_term` steps.
     if own.has_pre_voted and (gap := facts["term"] - own.previous["state"]["term"]) > 0:
         steps = [Reading("learn_term", [s]) for _ in range(gap - 1)]
         readings.append(reduce(Reading.then, [*steps, Reading("learn_term", [s], after=facts)]))

@@ -65,7 +65,9 @@ class Server(Node):
     """The messages that the next Ready sends, after it has written the disk."""
     role: Literal["follower", "candidate", "leader"] = var("follower")
     votes: frozenset[Server] = var(frozenset())
+    """The servers that have granted this candidate their vote."""
     match: dict[Server, int] = var(each(0))
+    """On a leader, the highest index that each server has acknowledged (matchIndex)."""
     voters: frozenset[Server] = var(frozenset())
     outgoing: frozenset[Server] = var(frozenset())
     """The old voters of a joint configuration."""
@@ -82,11 +84,11 @@ class Server(Node):
         return 0
 
     def terms_up_to(self, index: int) -> Terms:
-        """Return the terms of the entries up to an index."""
+        """Return the prefix of `terms` that covers the entries up to and including `index`."""
         return self.terms[: bisect_right(self.terms, index, key=itemgetter(0))]
 
     def terms_until(self, term: int) -> Terms:
-        """Return the terms of the entries up to those of a term."""
+        """Return the prefix of `terms` that covers the entries of `term` and of earlier terms."""
         return self.terms[: bisect_right(self.terms, term, key=itemgetter(1))]
 
     def find_common_term(self, other: Server) -> int:
@@ -97,7 +99,7 @@ class Server(Node):
         return 0
 
     def store(self, index: int, term: int) -> None:
-        """Make an entry the last one of the log."""
+        """Write an entry at `index`, and truncate the log after it."""
         if index <= self.last or self.term_at(self.last) != term:
             terms = self.terms_up_to(index - 1)
             self.terms = terms if terms and terms[-1][1] == term else (*terms, (index, term))
@@ -107,5 +109,5 @@ class Server(Node):
         self.outbox = (*self.outbox, replace(m, src=self, dst=to))
 
     def list_quorum_groups(self) -> list[frozenset[Server]]:
-        """Return the sets of which a quorum needs a majority each."""
+        """Return the voter sets: two in a joint configuration. A quorum needs a majority of each."""
         return [self.voters, self.outgoing] if self.outgoing else [self.voters]

@@ -112,7 +112,7 @@ class MultiPaxos(Model):
     server: ClassVar[type[Server]] = Server
 
     requests: int = var(0)
-    """The number of commands so far; each is represented by its number."""
+    """The number of commands so far. A `request` in a vote or a message is a command's number."""
     chosen: dict[Slot, set[int]] = var(each(set()))
     """History: the commands that leaders have learned to be chosen."""
 
@@ -155,6 +155,7 @@ class MultiPaxos(Model):
         require(self.is_majority(promises, Server))
         s.leads = True
         latest = [self.highest_vote(votes) for votes in zip(*(m.votes for m in promises), strict=True)]
+        # Slots after the last vote are free. Only empty slots before it are gaps.
         while latest and latest[-1] == NO_VOTE:
             latest.pop()
         for vote in latest:
@@ -204,6 +205,7 @@ class MultiPaxos(Model):
     def no_permanent_gap(self, slot: Slot, later: Slot) -> bool:
         """Every slot before a chosen one can be filled, unless the last ballot's leader has crashed."""
         last = self.leader_of(self.ballots)
+        # A crash resets `called` but not `ballot`, and there is no higher ballot left to start.
         is_over = last.called < last.ballot == self.ballots
         return slot > later or bool(self.chosen[slot]) or not self.chosen[later] or is_over
 
@@ -248,6 +250,8 @@ class LeavesGaps(MultiPaxos):
 
 
 class StubbornServer(Server):
+    """A server that still considers itself the leader after a restart."""
+
     leads: bool = durable(False)
 
 
@@ -259,6 +263,8 @@ class ReusesBallotAfterRestart(MultiPaxos):
 
 
 class ForgetfulServer(Server):
+    """A server whose votes are volatile."""
+
     votes: dict[Slot, Vote] = volatile(each(NO_VOTE))
 
 

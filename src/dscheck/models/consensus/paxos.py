@@ -213,6 +213,7 @@ class Paxos(Model):
         if last is None or q.ballot >= p.ballot:
             return last is None or p.ballot <= a.promised
         votes_in_q = self.has_accepted(a, v, q)
+        # The reported vote was really cast, and any other vote is in a lower ballot than the reported one.
         return votes_in_q if last == Vote(q.ballot, v) else not votes_in_q or q.ballot < last.ballot
 
     @lemma

@@ -57,6 +57,7 @@ class Server(Node):
 
     @property
     def last(self) -> tuple[int, int]:
+        """The term and index of its last entry. The greater pair is the more up-to-date log."""
         return self.log[-1].term, len(self.log)
 
 
@@ -160,6 +161,7 @@ class RaftMembership(Model):
     @every_step
     def election_safety(self, s: Server) -> bool:
         """A term has one leader. Its first entry marks the term, even after it has stepped down."""
+        # Only the step in which `s` becomes the leader of this term is checked.
         if not s.leads or before(lambda: s.leads and s.term) == s.term:
             return True
         return all(entry.term != s.term for other in s.peers for entry in other.log)

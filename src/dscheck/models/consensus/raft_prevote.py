@@ -43,7 +43,7 @@ class Server(Node):
     """The term and index of its last entry."""
     leads: bool = volatile(False)
     hears: bool = volatile(False)
-    """It is the leader, or has had a heartbeat within the election timeout."""
+    """Whether it has a leader: it leads itself, or has had a heartbeat within the election timeout."""
 
 
 class RaftPrevote(Model):
@@ -75,6 +75,7 @@ class RaftPrevote(Model):
         return voters
 
     def would_vote(self, v: Server, s: Server) -> bool:
+        """Return whether voter `v` grants candidate `s` a pre-vote."""
         return not v.hears and v.term <= s.term and v.last <= s.last
 
     @action

@@ -41,6 +41,7 @@ class Server(Node):
 
 
 Ring = frozenset[Server]
+"""The servers that are on the ring. Each has a fixed position: its index in `places`."""
 
 
 class Client(Node):
@@ -63,6 +64,7 @@ class ConsistentHashing(Model):
 
     ring: Ring = var(frozenset())
     changed: int = var(0)
+    """The number of joins and leaves so far."""
     written: set[Key] = var(set())
     """The keys whose writes were acknowledged."""
 

@@ -51,7 +51,7 @@ class DnsEnactors(Model):
     active: int = var(1)
     """The plan that DNS serves."""
     oldest: int = var(1)
-    """All earlier plans are deleted."""
+    """The oldest plan that is not deleted. Plans are numbered from 1."""
 
     def setup(self) -> None:
         self.make(Enactor, self.enactors, "e")

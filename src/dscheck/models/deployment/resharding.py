@@ -50,9 +50,11 @@ class Resharding(Model):
     writes: int = param(2, "writes", least=1)
 
     written: int = var(1)
+    """The latest version of any row. Version 1 is the initial data, and each write takes the next."""
     newest: dict[Row, int] = var(each(0))
     """History variable: the last accepted write of each row."""
     copied: set[Row] = var(set())
+    """The rows that were copied from the source shard (`old`) to the target (`new`)."""
     log: list[tuple[Row, int]] = var([])
     """The writes that the target has yet to replay."""
 
@@ -131,6 +133,7 @@ class Resharding(Model):
 
     def finds(self, s: Shard, r: Row) -> bool:
         """Return whether a query finds the row here. A shard filters out rows that it does not own."""
+        # The source owns the rows until the target accepts writes.
         return s.rows[r] > 0 and (s is self.new) == self.new.accepts
 
     @eventually

@@ -35,6 +35,7 @@ class SchemaMigration(Model):
     new: bool = var(False)
     """Whether the new column has the latest value."""
     is_copied: bool = var(False)
+    """Whether the backfill has run."""
     is_dropped: bool = var(False)
 
     def setup(self) -> None:
@@ -115,6 +116,7 @@ class NonAtomicBackfill(SchemaMigration):
     """The backfill reads and writes in separate steps, and overwrites a concurrent write."""
 
     script: Literal["idle", "has the last value", "has an old value"] = var("idle")
+    """What the backfill script has read from the old column."""
 
     @action
     def read_old_column(self) -> None:

@@ -140,6 +140,7 @@ class CheckThenAct(ShardMigration):
     """The owner checks the copy, accepts another write, and then hands off the shard."""
 
     ready: set[Server] = var(set())
+    """The servers whose copy was complete when it was checked."""
 
     @action
     def check_copy(self, s: Server, to: Server) -> None:

@@ -55,6 +55,7 @@ class ChangeFeed(Model):
     place: int = var(0)
     """The reader's cursor: the number of the last row that it delivered."""
     passed_on: set[Transaction] = var(set())
+    """The transactions whose rows the reader has delivered."""
 
     def setup(self) -> None:
         self.rows = self.make(Transaction, self.transactions, "t")
@@ -84,6 +85,7 @@ class ChangeFeed(Model):
     def read(self, t: Transaction) -> None:
         """Deliver the next committed row, and advance the cursor."""
         require(t.state == "committed" and self.place < t.number)
+        # Numbers start at 1, so the slice holds the rows strictly between the cursor and `t`.
         require(all(self.may_skip(gap) for gap in self.rows[self.place : t.number - 1]))
         self.passed_on.add(t)
         self.place = t.number

@@ -52,6 +52,7 @@ class Room(Node):
     """The server, which is the sequencer of the room."""
 
     log: list[Phone] = var([])
+    """The authors of the messages, in the order of their sequence numbers."""
 
 
 class ChatOrdering(Model):

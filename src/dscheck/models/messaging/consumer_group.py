@@ -60,6 +60,7 @@ class ConsumerGroup(Model):
     processed: set[Record] = var(set())
     generation: int = var(1)
     owner: Consumer | None = var(None)
+    """The consumer that is assigned the partition in the current generation."""
     committed: int = var(0)
     """The group's committed offset."""
 
@@ -104,6 +105,7 @@ class ConsumerGroup(Model):
             c.generation = c.position = c.committed = 0
 
     def offset(self, c: Consumer) -> int:
+        """Return the offset that the consumer would commit."""
         return c.position
 
     def is_current(self, c: Consumer) -> bool:

@@ -50,6 +50,7 @@ class DualWrite(Model):
     subscriber: Request | None = var(None)
     """The request whose value was published last."""
     timed_out: int = var(0)
+    """The number of timeouts so far."""
 
     def setup(self) -> None:
         self.make(Request, self.requests, "r")

@@ -22,6 +22,7 @@ class Customer(Node):
     seated: frozenset[Customer] = var(frozenset())
     """The customers who had a seat in the state that it loaded."""
     answer: Literal["seated", "full"] | None = var(None)
+    """The outcome of its command; None until it is known."""
 
 
 class Seating(NamedTuple):
@@ -46,7 +47,7 @@ class EventStore(Model):
     """The stream: the customers who took a seat, in order."""
     snapshot: Seating = var(Seating(0, frozenset()))
     drafts: list[Seating] = var([])
-    """A snapshot that is computed but not yet written."""
+    """The snapshot that is computed but not yet written, as a list of at most one."""
 
     def setup(self) -> None:
         self.make(Customer, self.customers, "c")

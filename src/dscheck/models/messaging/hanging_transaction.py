@@ -71,9 +71,11 @@ class HangingTransaction(Model):
     epoch: Epoch = var(Epoch(0))
     """The epoch of the current transaction."""
     state: Literal["open", "committed", "aborted"] = var("aborted")
+    """The state of the current transaction. The initial "aborted" only means that none is open."""
     taking_part: set[Partition] = var(set())
     """The partitions that need a marker."""
     committed: set[Epoch] = var(set())
+    """History variable: the transactions that the coordinator has committed."""
 
     def setup(self) -> None:
         self.domain(Epoch, range(1, self.transactions + 1))

@@ -30,7 +30,7 @@ class Broker(Node):
     """False from a restart or a leader change until it has truncated its log."""
 
     def end_of(self, epoch: int) -> int:
-        """Return the end offset of a leader epoch."""
+        """Return the end offset of a leader epoch: the number of records of that epoch or earlier ones."""
         return sum(each <= epoch for each in self.log)
 
 
@@ -47,6 +47,7 @@ class KafkaReplication(Model):
     epochs: int = param(3, "leader epochs", least=2)
 
     epoch: int = var(1)
+    """The current leader epoch."""
     in_sync: set[Broker] = var(set())
     """The ISR: commits wait for these replicas, and the next leader is one of them."""
     committed: list[int] = var([])

@@ -41,7 +41,9 @@ class Parcel(Node):
 
 class Worker(Node):
     parcel: Parcel | None = volatile(None)
+    """The event that it is handling."""
     sent: bool = volatile(False)
+    """Whether it has passed that event's notification to the provider."""
 
 
 class NotificationDedup(Model):

@@ -74,6 +74,7 @@ class SagaOrchestrator(Model):
     shop: ClassVar[type[Shop]] = Shop
 
     def setup(self) -> None:
+        # `row` holds the services in the order of their steps.
         self.row = self.make(Service, self.services, "s")
         [self.leader] = self.make(self.shop, 1, "shop")
         if self.choreography:
@@ -136,6 +137,8 @@ class SagaOrchestrator(Model):
     def log_is_accurate(self, shop: Shop, s: Service) -> bool:
         """The orchestrator's log is accurate for every service but the current one."""
         place = self.row.index(s)
+        # Exactly the services before the current one are done. `turn` ends at -1 after a full compensation,
+        # and at `services` after success.
         return shop.turn in (None, place) or (s.part == "done") == (place < shop.turn)
 
     @eventually_always
@@ -162,6 +165,8 @@ class NoRetry(SagaOrchestrator):
 
 
 class ForgetfulShop(Shop):
+    """An orchestrator whose progress is volatile."""
+
     turn: int | None = volatile(None)
 
 

@@ -37,10 +37,14 @@ Version = NewType("Version", int)
 
 
 class Changed(Message):
+    """The webhook event: the order has a new version."""
+
     version: Version
 
 
 class Received(Message):
+    """The endpoint's acknowledgement of an event."""
+
     version: Version
 
 

@@ -50,6 +50,7 @@ class PoisonJob(Job):
 class Worker(Node):
     job: Job | None = volatile(None)
     is_done: bool = volatile(False)
+    """Whether it has processed its job, and has yet to acknowledge it."""
 
 
 class WorkQueue(Model):

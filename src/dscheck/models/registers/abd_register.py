@@ -69,6 +69,8 @@ class Store(Message):
 
 
 class Stored(Message):
+    """The acknowledgement of a Store."""
+
     turn: int
 
 

@@ -31,6 +31,7 @@ class Reader(Client):
     """A client that caches the newest value that it has read."""
 
     seen: Held = var(NOTHING)
+    """The cache: the result of its last read."""
     since: int = var(0)
     """History: the number of completed writes when its read began."""
 
@@ -73,6 +74,7 @@ class QuorumRegister(ReplicatedRegister):
     @always
     def regular(self, r: Reader) -> bool:
         """A read returns the value of the last completed write, or of a concurrent one."""
+        # There is one writer, so the nth write has timestamp n.
         return r.phase != "idle" or r.seen.stamp.time >= r.since
 
     # -- lemmas for `dscheck prove`
@@ -96,7 +98,7 @@ class QuorumRegister(ReplicatedRegister):
         return c.since if isinstance(c, Reader) else self.written
 
     def reports_at_least(self, s: Server, c: Client, time: int) -> bool:
-        """Return whether a server has that timestamp or a later one, and has reported none older."""
+        """Return whether `s` has a timestamp of at least `time`, and has reported no older one to `c`."""
         told = [self.make_reply(s, c, c.turn, held) for held in self.versions() if held.stamp.time < time]
         is_told = s not in c.heard or c.newest.stamp.time >= time
         return (
@@ -104,7 +106,7 @@ class QuorumRegister(ReplicatedRegister):
         )
 
     def versions(self) -> list[Held]:
-        """Return every value that a server can hold."""
+        """Return every value that a server can hold, indexed by timestamp."""
         turns = range(1, self.writes + 1)
         return [
             NOTHING,
@@ -132,10 +134,11 @@ class QuorumRegister(ReplicatedRegister):
 
     @lemma
     def counts_writes(self, w: Writer) -> bool:
+        # Every invoked write is complete, except for the one in progress.
         return self.written == w.turn - (w.phase != "idle")
 
     def latest_timestamp(self, w: Writer) -> int:
-        """Return the greatest timestamp so far."""
+        """Return the greatest timestamp so far. A write gets its timestamp after its query phase."""
         return w.turn - (w.phase == "ask")
 
     @lemma

@@ -125,6 +125,7 @@ class HastyServer(Server):
     """A server that buffers a write."""
 
     promised: str | None = var(None)
+    """The write that it has acknowledged but not yet applied."""
 
 
 @mutant(of=SingleCopyRegister, breaks="atomic", steps=5)

@@ -37,6 +37,7 @@ class Client(Node):
     """A client that writes its name once, and reads any number of times."""
 
     writes: Literal["not yet", "now", "done"] = var("not yet")
+    """The progress of its write: "now" lasts from the invocation to the tail's reply."""
 
 
 class Update(Message):
@@ -61,6 +62,7 @@ class ChainReplication(Model):
     failures: int = param(1, "servers that fail", least=0)
 
     chain: tuple[Server, ...] = var(())
+    """The servers that have not failed, from head to tail."""
 
     def setup(self) -> None:
         self.make(Client, self.clients, "c")

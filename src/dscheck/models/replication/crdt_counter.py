@@ -82,6 +82,7 @@ class CrdtCounter(Model):
         to.taken[of] = self.merged(to.taken[of], r.taken[of])
 
     def merged(self, known: int, told: int) -> int:
+        """Merge the local entry (`known`) with the received one (`told`)."""
         return max(known, told)
 
     # -- properties

@@ -29,6 +29,7 @@ from dscheck import (
 )
 
 Addition = NewType("Addition", int)
+"""The unique tag of an add."""
 
 
 class Device(Node):
@@ -48,6 +49,7 @@ class CrdtSet(Model):
     additions: int = param(2, "how often the element is added", least=2)
 
     added: set[Addition] = var(set())
+    """The tags that have been used."""
     deleted: set[Addition] = var(set())
     """History variable: the tags that some remove has observed."""
 

@@ -55,6 +55,7 @@ class FileSync(Model):
     edits: int = param(3, "edits of the file", least=2)
 
     edited: set[Edit] = var(set())
+    """The edits made so far on any device, numbered in order from 1."""
     given_up: set[Edit] = var(set())
     """History variable: the versions that a user has overwritten or deleted."""
 

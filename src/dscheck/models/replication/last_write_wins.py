@@ -32,8 +32,9 @@ from dscheck import (
 class Version(NamedTuple):
     time: int
     by: Replica
-    """Breaks ties between equal timestamps."""
+    """The replica that accepted the write, which breaks ties between equal timestamps."""
     number: int
+    """The write's position in real-time order, which stands for its value."""
     replaced: tuple[int, ...]
     """History variable: the numbers of the writes that this one has overwritten, transitively."""
 
@@ -51,6 +52,7 @@ class LastWriteWins(Model):
     skew: int = param(2, "how far the clock of the first replica is ahead", least=0)
 
     written: int = var(0)
+    """The number of writes so far."""
 
     def setup(self) -> None:
         self.fast, *_ = self.make(Replica, self.replicas, "r")

@@ -62,8 +62,9 @@ class LeaderLease(Model):
     server: ClassVar[type[Server]] = Server
 
     last_term: int = var(0)
+    """The term of the latest election."""
     written: int = var(0)
-    """The latest committed write."""
+    """The committed value: 0 initially, and 1 after the only write."""
     missed: int = var(0)
     """The number of ticks that slow clocks have missed so far."""
 

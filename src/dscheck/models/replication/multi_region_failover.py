@@ -69,7 +69,7 @@ class MultiRegionFailover(Model):
     linked: bool = var(True)
     """Whether the link between the regions is up."""
     told: int = var(0)
-    """The number of acknowledged writes."""
+    """The number of acknowledged writes. Writes are numbered from 1, so this is also the latest."""
 
     def setup(self) -> None:
         self.domain(Write, range(1, self.writes + 1))
@@ -89,6 +89,7 @@ class MultiRegionFailover(Model):
         r.shows = self.told
 
     def may_write(self, tail: int) -> bool:
+        """Return whether the RPO allows another write, when `tail` writes are not yet replicated."""
         return tail < self.window
 
     @action
@@ -185,6 +186,8 @@ class FailoverWithoutFencing(MultiRegionFailover):
 
 
 class ProudRegion(Region):
+    """A region that is still the primary after a restart."""
+
     writable: bool = durable(False)
 
 

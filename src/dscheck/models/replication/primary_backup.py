@@ -40,6 +40,8 @@ class Replicate(Message):
 
 
 class Stored(Message):
+    """A replica's acknowledgement of the log in a Replicate."""
+
     epoch: int
     log: tuple[Write, ...]
 
@@ -67,6 +69,7 @@ class PrimaryBackup(Model):
     epoch: int = var(0)
     """The number of failovers so far."""
     begun: set[Write] = var(set())
+    """The writes that a primary has accepted, whether acknowledged or not."""
     acknowledged: set[Write] = var(set())
 
     def setup(self) -> None:

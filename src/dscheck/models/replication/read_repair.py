@@ -43,6 +43,7 @@ class Replica(Node):
 
 class Writer(Node):
     waits: bool = var(False)
+    """Whether a write is in progress."""
 
 
 class Reader(Node): ...
@@ -85,6 +86,7 @@ class ReadRepair(Model):
         respond(w)
 
     def copies(self) -> int:
+        """Return the number of replicas that have the latest write."""
         return sum(r.version == self.version for r in self.all(Replica))
 
     @action
@@ -151,6 +153,7 @@ class Partitioned(ReadRepair):
     """The CAP theorem: a permanent partition separates the reader and one replica from the rest."""
 
     is_cut: bool = var(False)
+    """Whether the network is partitioned."""
     is_reading: bool = var(False)
 
     @action(fair=False)

@@ -56,6 +56,8 @@ class Prepare(Message):
 
 
 class PrepareOk(Message):
+    """A backup's acknowledgement. `length` is that of its log: the op-number."""
+
     view: int
     length: int
 
@@ -118,7 +120,7 @@ class ViewstampedReplication(Model):
     committed: Log = var(())
     """History: the longest committed log."""
     told_in: int = var(0)
-    """History: the view in which it was committed."""
+    """History: the view in which `committed` last grew."""
 
     def setup(self) -> None:
         for r in self.make(self.replica, self.replicas, "r"):
@@ -142,6 +144,7 @@ class ViewstampedReplication(Model):
     @receive
     def on_prepare(self, r: Replica, m: Prepare) -> None:
         require(self.takes_part(r) and m.view >= r.view)
+        # The message starts a new view, or extends the log of the current one.
         require(m.view > r.last or len(m.log) > len(r.log))
         self.become_normal(r, m.view, m.log)
         r.reply(m, PrepareOk(view=m.view, length=len(m.log)))
@@ -271,6 +274,8 @@ class ViewstampedReplication(Model):
 
 
 class ForgetfulReplica(Replica):
+    """A replica whose view-number is volatile."""
+
     view: int = volatile(0)
 
 

@@ -160,4 +160,5 @@ class NoCancellation(Bulkhead):
 
     def give_up(self, r: Review) -> None:
         self.finish(r)
+        # The pool has its slot back, but the call still counts as running.
         r.places = 1

@@ -34,7 +34,9 @@ class Reader(Node):
     """A client that reads. Only its misses are modelled, because a hit changes nothing."""
 
     missed: bool = var(False)
+    """Whether it is handling a cache miss."""
     fetched: str | None = var(None)
+    """The value that it read from the database, and has yet to put into the cache."""
 
 
 class Writer(Node):
@@ -60,6 +62,7 @@ class CacheAside(Model):
     writer: ClassVar[type[Writer]] = Writer
 
     database: str = var("old")
+    """The stored value: "old" initially, and then the name of the last writer."""
     cached: str | None = var(None)
     lease: Reader | None = var(None)
     """The reader that may fill the cache. Having only one also prevents a thundering herd."""

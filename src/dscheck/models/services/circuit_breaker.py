@@ -44,6 +44,7 @@ class CircuitBreaker(Model):
     errors: int = param(2, "errors in a row that open the breaker", least=1)
 
     healthy: bool = var(True)
+    """Whether calls to the service succeed."""
     breaker: Literal["closed", "open", "half-open"] = var("closed")
     failed: int = var(0)
     """The number of consecutive failures."""
@@ -152,6 +153,7 @@ class CircuitBreaker(Model):
     def outcomes_count(self, c: Caller) -> bool:
         """A success resets the count of failures, and an error or a timeout adds to it."""
         call = before(lambda: c.call if c in self.current else "none")
+        # Only a step that ends a call in `current` is checked.
         if call == "none" or c.call != "none" or c in self.current:
             return True
         if call == "answered":

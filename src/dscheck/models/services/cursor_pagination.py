@@ -37,6 +37,7 @@ class CursorPagination(Model):
     done: bool = var(False)
 
     def setup(self) -> None:
+        # Rows 1 and 2 share a timestamp, as do 3 and 4, and so on.
         rows = [Row(time=(id + 1) // 2, id=id) for id in range(self.rows)]
         self.domain(Row, rows)
         self.present, self.missed = set(rows[1:]), set(rows[:1])
@@ -93,6 +94,7 @@ class ByOffset(CursorPagination):
     """Offset pagination, as with LIMIT and OFFSET."""
 
     def remaining_rows(self) -> list[Row]:
+        # The offset is the number of rows returned so far.
         return list(self.present)[sum(self.given.values()) :]
 
 

@@ -73,6 +73,7 @@ class LoadLevellingQueue(Model):
             users += self.gave_up
         queue = [*self.queue, self.admitted(users)]
         self.work(queue)
+        # The last entry is this tick's, so the requests left in `queue[-patience]` expire now.
         self.gave_up = queue[-self.patience] if len(queue) >= self.patience else 0
         while queue and not queue[0]:
             queue.pop(0)
@@ -110,6 +111,7 @@ class LoadLevellingQueue(Model):
     def sheds_only_expired(self) -> bool:
         """A request that has not expired leaves the queue only by being processed."""
         queue = before(lambda: list(self.queue))
+        # The requests of the last `patience - 1` ticks have not expired before this step.
         waiting = sum(queue[max(0, len(queue) + 1 - self.patience) :])
         return sum(self.queue) >= waiting - self.speed
 

@@ -124,6 +124,7 @@ class PaymentLedger(Model):
     @always
     def balanced(self) -> bool:
         """The balances of all accounts add up to zero."""
+        # The bank is the source of all money, so its balance is never positive.
         return self.balance["customer"] + self.balance["shop"] == -self.balance["bank"]
 
     @always
@@ -189,6 +190,7 @@ class NonAtomicTransfer(PaymentLedger):
     """Debit and credit are separate transactions: money is missing in between, or after a crash."""
 
     debited: bool = var(False)
+    """Whether the customer is debited, and the shop not yet credited."""
 
     def charge(self) -> Answer:
         if self.balance["customer"] < 1:

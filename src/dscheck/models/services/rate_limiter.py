@@ -45,6 +45,7 @@ class RateLimiter(Model):
     limit: int = param(5, "requests that may pass in a window", least=1)
 
     count: Counter = var(counter())
+    """The counter in the shared store."""
     has_end: bool = var(False)
     """Whether the counter has an expiry."""
     passed: Counter = var(counter())
@@ -116,6 +117,7 @@ class NonAtomicExpiry(RateLimiter):
 
     def request(self, g: Gateway) -> None:
         require(not g.busy)
+        # Only the first request of a window is followed by EXPIRE.
         g.busy = self.count == 0
         super().request(g)
 

@@ -53,7 +53,9 @@ class ReadReplicaCache(Model):
     writes: int = param(2, "how often the value is changed", least=1)
 
     primary: int = var(1)
+    """The version in the primary database."""
     replica: int = var(1)
+    """The version in this region's replica."""
     announced: int = var(1)
     """The last version for which the replica has invalidated the cache."""
     cached: int = var(0)

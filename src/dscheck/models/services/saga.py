@@ -63,6 +63,7 @@ class Trip(Node):
     asked: set[Service] = durable(set())
     """The services that may have a booking, logged before the request is sent."""
     booked: set[Service] = durable(set())
+    """The services that have confirmed their booking."""
 
 
 class Saga(Model):

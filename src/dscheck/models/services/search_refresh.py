@@ -120,6 +120,7 @@ class SearchRefresh(Model):
         i.version = 0
 
     def is_settled(self) -> bool:
+        """Return whether no change is in flight."""
         return not self.in_flight(Change)
 
     # -- properties

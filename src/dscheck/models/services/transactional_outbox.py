@@ -52,6 +52,7 @@ class Consumer(Node):
     """A consumer that ships orders."""
 
     seen: set[Order] = durable(set())
+    """The events that it has processed, for deduplication."""
     shipped: dict[Order, int] = durable(each(0))
     """History variable: how often each order was shipped."""
 

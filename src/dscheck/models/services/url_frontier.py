@@ -69,6 +69,7 @@ class UrlFrontier(Model):
         )
 
     def site(self, page: Page | None) -> int | None:
+        """Return the page's host: even pages are on one site, and odd pages on the other."""
         return None if page is None else page % 2
 
     @action

@@ -108,7 +108,9 @@ class WriteThrough(Model):
             is_pending = any(c.version == self.database for c in self.all(Client))
             return 0 < self.cached < self.database and not is_pending
 
+        # `crashes` is the remaining budget, so a crash decreases it.
         has_crashed = self.crashes < before(lambda: self.crashes)
+        # A stale entry is allowed after a crash, after filling an empty cache, or if it was already stale.
         return not is_left_stale() or has_crashed or before(lambda: not self.cached or is_left_stale())
 
     @sometimes

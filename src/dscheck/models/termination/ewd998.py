@@ -47,6 +47,7 @@ class Process(Node):
     counter: int = var(0)
     """Payloads sent minus payloads received."""
     token: tuple[int, Color] | None = var(None)
+    """The `q` and color of the token, while this node holds it."""
 
 
 class Ewd998(Model):
@@ -60,6 +61,7 @@ class Ewd998(Model):
 
     def setup(self) -> None:
         self.ring = self.make(Process, self.nodes, "p")
+        # The first node is the initiator. A black token makes it start a round.
         self.ring[0].token = 0, "black"
 
     @action
@@ -123,6 +125,7 @@ class Ewd998(Model):
     @bound
     def is_small(self) -> bool:
         counters = [p.counter for p in self.ring]
+        # The sum of the counters is the number of payloads in flight.
         return max(sum(counters), *map(abs, counters)) <= self.payloads
 
     @mapping(complete_sends=True)

@@ -31,6 +31,7 @@ class Request(Node):
     left: set[Item] = var(set())
     """The items that the server has not processed yet."""
     refused: set[Item] = var(set())
+    """The items that the server has throttled, which the response lists."""
 
 
 class BatchTransactions(Model):

@@ -36,6 +36,7 @@ class Writer(Node):
     """A write transaction. Comparing two of them compares their timestamps."""
 
     ledger: Literal["preparing", "committed", "cancelled"] = var("preparing")
+    """Its state in the transaction ledger, which all coordinators share."""
 
 
 class Item(Node):
@@ -51,8 +52,11 @@ class Reader(Node):
     """A read-only transaction."""
 
     saw: dict[Item, Writer | None] = var(each(None))
+    """The writer of each value read in the first phase; None for an initial value or an unread item."""
     read: set[Item] = var(set())
+    """The items that it has read in the first phase."""
     read_again: set[Item] = var(set())
+    """The items that it has validated in the second phase."""
 
 
 class DynamoTransactions(Model):

@@ -38,6 +38,7 @@ Row = NewType("Row", str)
 
 LEVELS = ("read-uncommitted", "read-committed", "repeatable-read", "snapshot-isolation", "serializable")
 LEVEL = f"isolation level: {', '.join(LEVELS)}"
+"""The help text of the `level` parameter."""
 
 
 class Transaction(Node):
@@ -63,7 +64,7 @@ class Isolation(Model):
     inserts: int = param(1, "rows that do not exist initially", least=0)
 
     versions: dict[Row, list[Transaction]] = var(each([]))
-    """The version order of each row."""
+    """The version order of each row. A version is represented by its writer, which may have aborted."""
 
     def setup(self) -> None:
         if self.level not in LEVELS:
@@ -119,6 +120,7 @@ class Isolation(Model):
         return all(writer.state != "active" for writer in self.versions[row])
 
     def may_commit(self, t: Transaction, row: Row) -> bool:
+        """Validate the transaction's reads or write of one row against its newest committed version."""
         now = self.newest(row, lambda writer: writer.state == "committed")
         match self.level:
             case "repeatable-read":  # no predicate locks: a missing row is not protected
@@ -195,6 +197,7 @@ class Isolation(Model):
     def serializable(self) -> bool:
         """The serialization graph of the committed transactions has no cycle, predicate reads included."""
         left = [t for t in self.all(Transaction) if t.state == "committed"]
+        # A topological sort: if every remaining transaction has a predecessor, there is a cycle.
         while len(left) > 1:
             first = next((t for t in left if not any(self.precedes(u, t) for u in left if u is not t)), None)
             if first is None:

@@ -43,6 +43,7 @@ class Client(Node):
     counted: int = durable(0)
     """The number of its successful increments."""
     seen: Seen | None = volatile(None)
+    """The read of its current increment; None if it has not read yet."""
 
 
 class LostUpdate(Model):
@@ -174,6 +175,7 @@ class ChecksThenWrites(LostUpdate):
     """Check-then-act: the store checks the version in one step, and writes in another."""
 
     checked: set[Client] = var(set())
+    """The clients that have passed the version check, and have yet to write."""
 
     @action
     def check(self, c: Client) -> None:

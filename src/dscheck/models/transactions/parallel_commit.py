@@ -36,7 +36,7 @@ from dscheck import (
 
 class Key(Node):
     written: int = var(0)
-    """The attempt of its write intent."""
+    """The attempt that wrote its intent; 0 if there is no intent."""
     barred: int = var(0)
     """The timestamp cache: attempts up to this one can no longer write the key."""
 
@@ -47,7 +47,7 @@ class Coordinator(Node):
 
 
 class Finder(Node):
-    """Another transaction, which has met an intent and recovers its status (a preventer)."""
+    """A conflicting transaction, which has met an intent and runs status recovery (a preventer)."""
 
     attempt: int = var(0)
     """The attempt that it is recovering; 0 if none."""
@@ -70,6 +70,7 @@ class ParallelCommit(Model):
     finders: int = param(1, "transactions that run status recovery", least=1)
 
     record: Literal["none", "staging", "committed", "aborted"] = var("none")
+    """The status of the transaction record; "none" until the record is written."""
     staged: int = var(0)
     """The attempt in the transaction record."""
     told: bool = var(False)

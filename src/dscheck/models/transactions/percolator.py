@@ -43,12 +43,12 @@ class Writer(Node):
     locked: set[Row] = var(set())
     """The rows that it has prewritten."""
     end: int = var(0)
-    """The commit timestamp."""
+    """The commit timestamp; 0 until it has one."""
 
 
 class Reader(Node):
     time: int = var(0)
-    """The timestamp of its snapshot."""
+    """The timestamp of its snapshot; 0 before it begins."""
     read: set[Row] = var(set())
     saw: set[Writer | None] = var(set())
     """The writers of the versions that it has read; None stands for the initial version."""

@@ -103,6 +103,7 @@ class SnapshotIsolation(Model):
         if not t.state == u.state == "committed":
             return False
         seen = [(k, version) for k in self.names if (version := u.saw[k]) is not None]
+        # The commit timestamp of t is its index in the log plus 1, so `<=` means an older version.
         return any(k in t.writes and version <= self.log.index(t) for k, version in seen)
 
     @always

@@ -95,7 +95,7 @@ class TableFormatCommit(Model):
         self.stored.discard(file)
 
     def is_old(self, file: Job) -> bool:
-        """Return whether the file is older than every running job."""
+        """Return whether an unlisted file is past the retention period, which outlasts any running job."""
         return file.state == "failed"
 
     # -- properties
@@ -133,6 +133,7 @@ class TableFormatCommit(Model):
 
     @sometimes
     def collects_an_orphan(self, j: Job) -> bool:
+        # A job with a base has written its file, so a missing file was garbage-collected.
         return j.base is not None and j not in self.stored
 
 

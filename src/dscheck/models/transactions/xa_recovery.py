@@ -44,7 +44,9 @@ class Coordinator(Node):
     remembers: bool = volatile(False)
     """The transaction is active in memory. After a crash, only the log remains."""
     prepared: set[Database] = volatile(set())
+    """The databases that have voted to commit."""
     log: Literal["", "commit"] = durable("")
+    """The commit record; empty before the decision and after its deletion. Aborts are not logged."""
 
 
 class XaRecovery(Model):
@@ -188,6 +190,8 @@ class HeuristicRollback(XaRecovery):
 
 
 class CoordinatorInContainer(Coordinator):
+    """A coordinator whose log is volatile."""
+
     log: Literal["", "commit"] = volatile("")
 
 
