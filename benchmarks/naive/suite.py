@@ -9,7 +9,7 @@ class Case(NamedTuple):
     model: str
     """The name of the model's class."""
     params: dict[str, int]
-    """A size at which the search by hand takes 0.3 to 1 CPU seconds."""
+    """A size at which the search by hand takes 0.3 to 2 CPU seconds."""
     small: dict[str, int]
     """A size for tests."""
 
@@ -26,5 +26,8 @@ CASES: Final = {
     "snapshot_isolation": Case("SnapshotIsolation", {"n": 3, "versions": 2}, {"n": 2, "versions": 1}),
     "wait_for_graph": Case("WaitForGraph", {"n": 5, "most": 5}, {"n": 3, "most": 3}),
     "barrier": Case("Turnstiles", {"n": 6}, {"n": 2}),
+    "waiting_line": Case("WaitingLine", {"n": 5}, {"n": 2}),
+    "semaphore": Case("Semaphore", {"n": 5, "permits": 6}, {"n": 2, "permits": 2}),
+    "life": Case("Life", {"rows": 4, "columns": 4}, {"rows": 2, "columns": 2}),
 }
 """By the name of the module in `models/`."""
