@@ -6,19 +6,25 @@ Without a limit, these models never finish, or take far too long for a test.
 from __future__ import annotations
 
 import cProfile
+import json
 import os
 import time
 from collections.abc import Callable
 from itertools import count
 from threading import Event
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
 
 from dscheck import Model, Node, Verdict, action, always, budget, choose, explore, param, prove, require, var
 from dscheck.checker.search import counterexample
+from dscheck.cli import main
 from dscheck.common import limits
 from engine.test_limits import measure_resident_bytes
+
+HOUR = 3600
 
 
 class Server(Node):
@@ -112,6 +118,57 @@ def test_the_time_limit_stops_every_search(model, check, monkeypatch):
     assert "undecided" in result.sentence()
     assert result.to_json()
     assert result.to_html()
+
+
+class HasManyStarts(Counts):
+    bits: int = param(40)
+
+    def setup(self) -> None:
+        self.at = sum(choose([0, 1]) << bit for bit in range(self.bits))
+
+
+def test_the_time_limit_stops_the_setup(monkeypatch):
+    monkeypatch.setattr(limits, "_GRACE_SECONDS", 0.0)
+    result = explore(HasManyStarts, time=0.01)
+    assert (result.verdict, result.stop, result.params) == (Verdict.UNDECIDED, "time", {"bits": 40})
+    assert result.sentence().endswith("is undecided: the time limit was reached before its setup finished")
+    assert result.to_json()
+    assert result.to_html()
+
+
+@pytest.fixture
+def slow_setup(monkeypatch):
+    """Advance the clock of the limits by an hour whenever a model is set up."""
+    models = []
+    initialize = Model.__init__
+
+    def initialize_slowly(model, **params):
+        initialize(model, **params)
+        models.append(model)
+
+    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + HOUR * len(models), sleep=time.sleep)
+    monkeypatch.setattr(Model, "__init__", initialize_slowly)
+    monkeypatch.setattr(limits, "time", clock)
+
+
+@pytest.mark.usefixtures("slow_setup")
+def test_the_cost_includes_the_setups_of_the_search() -> None:
+    assert explore(Counts(), depth=3).seconds // HOUR == 0
+    assert explore(Counts, depth=3).seconds // HOUR == 1
+    assert explore(Counts, depth=3, engine="auto").seconds // HOUR == 3
+
+
+@pytest.mark.usefixtures("slow_setup")
+def test_the_setup_uses_up_the_time_limit() -> None:
+    result = explore(Counts, time=HOUR, states=1_000_000)
+    assert (result.stop, result.request.time) == ("time", HOUR)
+
+
+@pytest.mark.usefixtures("slow_setup")
+@pytest.mark.parametrize("command", ["explore", "prove"])
+def test_the_cost_of_a_command_includes_the_setup(command):
+    done = CliRunner().invoke(main, [command, "peterson", "--json", "-"])
+    assert json.loads(done.stdout)["cost"]["seconds"] // HOUR == 1
 
 
 class Hoards(Counts):

@@ -70,9 +70,10 @@ class LimitReached(KeyboardInterrupt):
 class Budget:
     """What is left of some limits, counted from the creation of this object."""
 
-    def __init__(self, limits: Limits) -> None:
+    def __init__(self, limits: Limits, spent: float = 0.0) -> None:
+        """`spent` are the seconds that were used before."""
         self._seconds = None if limits.seconds is None or math.isinf(limits.seconds) else limits.seconds
-        self._start = time.monotonic()
+        self._start = time.monotonic() - spent
         self.memory = limits.memory
         """Bytes of the whole process."""
         self.watchdog: Watchdog | None = None

@@ -170,8 +170,8 @@ class Exploration:
         except KeyboardInterrupt:
             stop = stop or self._budget.resolve_stop("interrupted")
         if report is None:
-            seconds = self._budget.elapsed()
-            return build_empty_result(self._model, self._request, stop, seconds, self._checkpoint_folder)
+            cls, params, seconds = type(self._model), self._model.params, self._budget.elapsed()
+            return build_empty_result(cls, params, self._request, stop, seconds, self._checkpoint_folder)
         reject_reads_of_stored_copies(self._model, self._system.stored_copies)
         return self._build_result(report, stop, audited, liveness)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from os import PathLike
@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
 from dscheck.checker.search.exploration import Exploration
@@ -21,6 +22,7 @@ from dscheck.checker.search.reduction.view import resolve_engine
 from dscheck.checker.search.request import (
     DEFAULT_INTERVAL_SECONDS,
     Audit,
+    DeferredModel,
     Engine,
     Request,
     RunOptions,
@@ -29,12 +31,12 @@ from dscheck.checker.search.request import (
     model_parameters_first,
     resolve_model,
 )
-from dscheck.checker.search.result import Result
+from dscheck.checker.search.result import Result, build_empty_result
 from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
 from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.interrupts import interruptible
-from dscheck.common.limits import Budget, Limits, Progress
+from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import collect_garbage_rarely, default_workers
 
@@ -103,7 +105,8 @@ def explore(
         model: a name or class, as in ``explore("raft", nodes=3)``, or an instance: ``explore(Mine())``.
         depth: the maximum number of steps from an initial state.
         states: stop, undecided, after this many distinct states.
-        time: stop, undecided, after this many seconds, including the audit.
+        time: stop, undecided, after this many seconds, including the audit, and the set-up of a model that
+            is given by name or class.
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
         workers: threads, or processes on a cluster. Default: one per core. Results do not depend on it.
         walks: take this many random walks instead of searching exhaustively.
@@ -145,32 +148,75 @@ def explore(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     arguments = dict(locals())
-    model = resolve_model(model, params, explore)
-    request = build_request(type(model), arguments)
-    request = resolve_engine(model, request, has_checkpoint=checkpoint is not None)
-    request = fit_engine_to_formulas(model, request)
+    setup = _Setup(arguments)
+    try:
+        model = setup.resolve(model, params)
+        request = build_request(type(model), arguments)
+        request = resolve_engine(model, request, has_checkpoint=checkpoint is not None)
+        request = fit_engine_to_formulas(model, request)
+        models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
+    except _SetupLimitError as stopped:
+        return replace(stopped.result.with_warnings_accounted(strict=strict), shows_profile=profile)
     with connected(cluster) as machines, collect_garbage_rarely():
         pool = WorkerPool(machines, workers, memory) if machines else None
-        search = _Search(from_arguments(RunOptions, arguments), pool)
+        search = _Search(from_arguments(RunOptions, arguments), pool, setup.seconds)
         if raise_on_interrupt:
-            result = raise_if_interrupted(lambda: search.run(model, request, progress))
+            result = raise_if_interrupted(lambda: search.run(models, request, progress))
         else:
-            result = search.run(model, request, progress)
+            result = search.run(models, request, progress)
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
+
+
+class _SetupLimitError(Exception):
+    """A limit was reached in the set-up of a model."""
+
+    def __init__(self, result: Result) -> None:
+        self.result = result
+
+
+class _Setup:
+    """Sets up models within the limits of a search, and adds up the time that this takes."""
+
+    def __init__(self, arguments: Mapping[str, Any]) -> None:
+        self._arguments = arguments
+        self.seconds = 0.0
+
+    def resolve(self, model: Model | type[Model] | str | DeferredModel, params: Mapping[str, Any]) -> Model:
+        return self._run(model) if isinstance(model, DeferredModel) else resolve_model(model, params, explore)
+
+    def copy(self, model: Model) -> Model:
+        return self._run(DeferredModel(type(model), model.params))
+
+    def _run(self, model: DeferredModel) -> Model:
+        request = build_request(model.cls, self._arguments)
+        budget = Budget(Limits(seconds=request.time), self.seconds)
+        try:
+            with enforce_limits(budget.seconds_left, request.memory), collect_garbage_rarely():
+                return model.set_up()
+        except LimitReached as reached:
+            params = resolve_parameters(model.cls, model.params)
+            result = build_empty_result(model.cls, params, request, reached.limit, budget.elapsed(), "")
+            raise _SetupLimitError(replace(result, stopped_in_setup=True)) from None
+        finally:
+            self.seconds = budget.elapsed()
 
 
 class _Search:
     """Runs a request on this machine's threads, or on the `pool` of a cluster."""
 
-    def __init__(self, options: RunOptions, pool: WorkerPool | None) -> None:
-        self._options, self._pool = options, pool
+    def __init__(self, options: RunOptions, pool: WorkerPool | None, setup_seconds: float) -> None:
+        self._options, self._pool, self._setup_seconds = options, pool, setup_seconds
         # On a cluster, `workers` counts the pool's processes, not this machine's threads.
         self._threads = options.workers if options.workers and pool is None else default_workers()
 
-    def run(self, model: Model, request: Request, progress: Progress | None) -> Result:
+    def run(self, models: Sequence[Model], request: Request, progress: Progress | None) -> Result:
+        """`models` has an instance of the model for each engine."""
         if request.engine == "auto":
-            return race(model, request, self._run_engine, progress)
-        return self._run_engine(model, request, progress)
+            return race(models, request, self._start_budget(request), self._run_engine, progress)
+        return self._run_engine(models[0], request, progress)
+
+    def _start_budget(self, request: Request) -> Budget:
+        return Budget(Limits(seconds=request.time, memory=request.memory), self._setup_seconds)
 
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
         """Search with one engine. If an advisory property fails, search again without it.
@@ -180,7 +226,7 @@ class _Search:
         with self._open_checkpoint(model, request) as checkpoint:
             model = checkpoint.model if checkpoint else model
             failed = checkpoint.failed_properties if checkpoint else []
-            budget = Budget(Limits(seconds=request.time, memory=request.memory))
+            budget = self._start_budget(request)
             while True:
                 current = omit_properties(model, request, failed)
                 exploration = Exploration(model, current, budget, self._threads, checkpoint, self._pool)

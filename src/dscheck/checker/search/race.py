@@ -5,7 +5,7 @@ They share only the process, so one memory limit applies to both together.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextvars import copy_context
 from dataclasses import replace
 from queue import Empty, SimpleQueue
@@ -89,8 +89,12 @@ class _Runner(Thread):
         return plural(int(self.counters.get("states", 0)), "state")
 
 
-def race(model: Model, request: Request, explore: Explore, progress: Progress | None) -> Result:
+def race(
+    models: Sequence[Model], request: Request, budget: Budget, explore: Explore, progress: Progress | None
+) -> Result:
     """Search with both engines in parallel, until one finds a violation or finishes.
+
+    `models` are two instances of the model, one for each engine.
 
     Raises:
         Exception: an engine's error, such as HiddenState, if no conclusive result came before it.
@@ -98,15 +102,15 @@ def race(model: Model, request: Request, explore: Explore, progress: Progress | 
     done: SimpleQueue[_Runner] = SimpleQueue()
     requests = [replace(request, engine="explicit", layers=None), replace(request, engine="symbolic")]
     runners = [
-        _create_runner(type(model)(**model.params), engine_request, explore, done)
-        for engine_request in requests
+        _create_runner(model, engine_request, explore, done)
+        for model, engine_request in zip(models, requests, strict=True)
     ]
     finished: list[_Runner] = []
     stop = "interrupted"
     try:
         for runner in runners:
             runner.start()
-        with enforce_limits(request.time, request.memory):
+        with enforce_limits(budget.seconds_left, budget.memory):
             while len(finished) < len(runners) and not any(
                 other.is_conclusive or other.error for other in finished
             ):

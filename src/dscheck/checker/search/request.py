@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import wraps
 from inspect import signature
 from os import PathLike
-from typing import Annotated, Any, Final, Literal, TypeVar, cast
+from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, cast
 
 from dscheck._compat.catalogue import translate_names
 from dscheck.checker.catalogue import model_class
@@ -207,8 +207,18 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
     return request
 
 
+class DeferredModel(NamedTuple):
+    """A model whose `setup` has not run yet, so that a check can run it within its own limits."""
+
+    cls: type[Model]
+    params: Mapping[str, Any]
+
+    def set_up(self) -> Model:
+        return self.cls(**self.params)
+
+
 def resolve_model(
-    model: Model | type[Model] | str, params: Mapping[str, Any], caller: Callable[..., Any]
+    model: Model | type[Model] | str | DeferredModel, params: Mapping[str, Any], caller: Callable[..., Any]
 ) -> Model:
     """Return the model instance that was passed to `caller`, or create one from a class or name.
 
@@ -216,6 +226,8 @@ def resolve_model(
         TypeError: `model` is none of these, or is an instance and there are `params`.
     """
     name = caller.__name__
+    if isinstance(model, DeferredModel):
+        return model.set_up()
     if isinstance(model, Model):
         if params:
             raise TypeError(
@@ -237,6 +249,8 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
 
     A keyword that is both an option and a parameter goes to the model, so that a new option never breaks an
     existing call. For the `reserved` options, which the function has always had, it is a TypeError.
+
+    The function receives the class and its parameters as a `DeferredModel`.
     """
 
     def decorate(function: _Function) -> _Function:
@@ -259,7 +273,7 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
                     f"{name} may be an argument of {function.__name__}() or of the model: "
                     f"write {function.__name__}({cls.__name__}({name}=...))"
                 )
-            return function(cls(**params), *args[1:], **named)
+            return function(DeferredModel(cls, params), *args[1:], **named)
 
         return cast(_Function, call)
 

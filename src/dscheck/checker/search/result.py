@@ -8,6 +8,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, Any
 
 from dscheck._compat import aliases
+from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import COUNTED, LIVENESS
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.checker.search.diagnostics.coverage import Coverage, Goal, describe_coverage
@@ -22,6 +23,7 @@ from dscheck.checker.search.worker_pool import ClusterStats
 from dscheck.checker.traces.finding import Finding
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, format_size, join_first, plural
+from dscheck.common.limits import STOP_REASONS
 from dscheck.common.report.tree import Block, Figure, Row, Section, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
@@ -110,6 +112,9 @@ class Result(ModelOutcome):
     """The size of the decision diagram of all states; None for an explicit search."""
     race: str = ""
     """With `engine="auto"`: which engine won, and how far the other had come."""
+
+    stopped_in_setup: bool = False
+    """Whether a limit was reached before the model's `setup` had given all initial states."""
 
     trace_unminimized: bool = False
     """Whether there was no time to minimise and slice the trace.
@@ -262,12 +267,19 @@ class Result(ModelOutcome):
         }
 
 
-def build_empty_result(model: Model, request: Request, stop: str, seconds: float, checkpoint: str) -> Result:
+def build_empty_result(
+    model: type[Model],
+    params: Mapping[str, Any],
+    request: Request,
+    stop: str,
+    seconds: float,
+    checkpoint: str,
+) -> Result:
     """Return the result of a search that stopped before it checked any state."""
     return Result(
         verdict=Verdict.UNDECIDED,
-        origin=find_origin(type(model)),
-        params=model.params,
+        origin=find_origin(model),
+        params=params,
         request=request,
         stop=stop,
         finding=None,
@@ -287,7 +299,7 @@ def build_empty_result(model: Model, request: Request, stop: str, seconds: float
         unchecked_liveness=(),
         stuck=0,
         coverage=None,
-        counts=dict.fromkeys(method.name for method in model.declared(COUNTED)),
+        counts=dict.fromkeys(method.name for method in declared_in(model) if method.kind == COUNTED),
         python_calls=0,
         python_seconds=seconds,
         audited=0,
@@ -307,6 +319,8 @@ def _format_headline(result: Result) -> str:
             return f"{result.model}: safety holds{_format_scope(result)}{_format_exceptions(result)}"
         case Verdict.HOLDS:
             return f"{result.model} holds{_format_scope(result)}{_format_exceptions(result)}"
+        case Verdict.UNDECIDED if result.stopped_in_setup:
+            return f"{result.model} is undecided: {STOP_REASONS[result.stop]} before its setup finished"
         case Verdict.UNDECIDED if result.pruned and not result.states:
             return f"{result.model} is undecided: no initial state is within its bound"
         case Verdict.UNDECIDED if result.undecided_by_depth:

@@ -12,7 +12,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.search.checkpoint import CheckpointError, require_resumable
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
-from dscheck.checker.search.request import Request, RunOptions, build_request
+from dscheck.checker.search.request import DeferredModel, Request, RunOptions, build_request
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.checkpoints import offer_new_search, store_command
@@ -21,7 +21,6 @@ from dscheck.cli.options.models import (
     ARGUMENTS,
     ModelCommand,
     get_model,
-    instantiate_model,
     model_arguments,
     model_request_options,
     pop_model_params,
@@ -65,8 +64,8 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
         located_errors(model),
         progress_line(progress) as on_progress,
     ):
-        instance = instantiate_model(ctx, model, params, options)
-        result = search(instance, progress=on_progress, **options)
+        deferred: Any = DeferredModel(model, params)  # the public signature omits this internal type
+        result = search(deferred, progress=on_progress, **options)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     if result and result.stop == "exhausted":
         show(advise_larger_sizes(model, params, ctx.params["model"]), err=_outputs.uses_stdout(output_files))

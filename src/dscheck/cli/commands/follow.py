@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -66,11 +67,12 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
         options["mapping"] = _load_mapping(options["mapping"])
     output_files = _outputs.pop_files(options, inputs=logs)
     with located_errors(model):
-        instance = instantiate_model(ctx, model, params, options)
+        instance, setup_seconds = instantiate_model(ctx, model, params, options)
     with progress_line(progress, _format_progress) as on_progress:
         result = follow_model(
             instance, *logs, keep_run="itf" in output_files, progress=on_progress, **options
         )
+    result = replace(result, seconds=setup_seconds + result.seconds)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)

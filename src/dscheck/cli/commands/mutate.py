@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 import click
@@ -66,8 +67,9 @@ def mutate(
     only += tuple(translate_words(model, text) for text in only)
     select = (lambda mutation: any(text in mutation.key for text in only)) if only else None
     with usage_errors(), located_errors(model), progress_line(progress, _format_progress) as on_progress:
-        instance = instantiate_model(ctx, model, params, dict(options))
+        instance, setup_seconds = instantiate_model(ctx, model, params, dict(options))
         report = mutate_model(instance, select=select, progress=on_progress, **options)
+    report = replace(report, seconds=setup_seconds + report.seconds)
     show(report.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(report, output_files)
     ctx.exit(report.exit_code)

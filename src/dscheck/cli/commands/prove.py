@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 import click
@@ -47,7 +48,9 @@ def prove(ctx: click.Context, /, progress: bool | None, **options: Any) -> None:
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
     with located_errors(model), progress_line(progress, _format_proof_progress) as on_progress:
-        proof = prove_model(instantiate_model(ctx, model, params, options), progress=on_progress, **options)
+        instance, setup_seconds = instantiate_model(ctx, model, params, options)
+        proof = prove_model(instance, progress=on_progress, **options)
+    proof = replace(proof, seconds=setup_seconds + proof.seconds)
     show(proof.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(proof, output_files)
     ctx.exit(proof.exit_code)

@@ -179,10 +179,10 @@ def pop_model_params(options: dict[str, Any]) -> dict[str, Any]:
 
 def instantiate_model(
     ctx: click.Context, model: type[Model], params: dict[str, Any], options: dict[str, Any]
-) -> Model:
+) -> tuple[Model, float]:
     """Instantiate the model within the limits, and deduct the set-up time from `options["time"]`.
 
-    Exits as undecided if set-up reaches a limit.
+    Returns the model and that time. Exits as undecided if set-up reaches a limit.
     """
     time = options["time"]
     try:
@@ -193,4 +193,4 @@ def instantiate_model(
         ctx.exit(Verdict.UNDECIDED.exit_code)
     if limit.seconds_left is not None and limit.seconds_left < _NEGLIGIBLE_SETUP_RATIO * time:
         options["time"] = max(limit.seconds_left, _MIN_SECONDS)
-    return instance
+    return instance, limit.elapsed()
