@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 from collections.abc import Mapping
+from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
@@ -23,6 +24,7 @@ from dscheck import (
     require,
     var,
 )
+from dscheck.checker.mutation.mutate import MutationRequest
 from dscheck.checker.mutation.trial import Task, Trial
 from mutation.examples import Bounded, Checked, Client, Counting, Fragile, Lock, Ring, Store, find
 
@@ -267,3 +269,36 @@ def test_model_whose_footprints_do_not_pay() -> None:
     texts = ("`len(self.digits) < 6` instead of `len(self.digits) <= 6`", "without `self.digits != (9,)`")
     report = mutate(WholeState, workers=1, select=lambda mutation: mutation.description in texts)
     assert [mutant.status for mutant in report.mutants] == ["unchanged", "unchanged"]
+    assert any(cost.direct_runs for cost in report.original.profile)
+
+
+@dataclass(frozen=True)
+class Entry:
+    payment: int
+
+
+class Ledger(Model):
+    """Only a mutant has equal entries, on which `is` gives another result in a direct run."""
+
+    entries: list[Entry] = var([])
+
+    @action
+    def book(self) -> None:
+        require(len(self.entries) < 1)
+        self.entries.append(Entry(payment=1))
+
+    @always
+    def once(self) -> bool:
+        return all(a is b or a.payment != b.payment for a in self.entries for b in self.entries)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Lock, Ring, Checked, Bounded, Fragile, Store, Ledger])
+def test_direct_runs_give_the_same_results(model: type[Model]) -> None:
+    def check_all(direct: str) -> list[dict[str, Any] | None]:
+        states = 5 * explore(model).states
+        trial = Trial(model(), {**MutationRequest(states=states).search_options, "direct": direct})
+        mutants = (trial.check(Task(key), workers=1) for key in trial.patches)
+        return [None if mutant is None else mutant.to_json() for mutant in mutants]
+
+    assert check_all("on") == check_all("off")

@@ -19,6 +19,7 @@ from dscheck.checker.mutation.step_code import StepCode
 from dscheck.checker.mutation.switch import Switch
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.variables import Variable, variables_of
+from dscheck.checker.rules.direct.hooks import wrapping_steps
 from dscheck.common.account import Omission
 
 
@@ -111,7 +112,7 @@ class Mutations:
         """Turn the model into a mutant within the block. Without a patch, only count loop iterations."""
         self._switch.reset(max_iterations)
         replacements = dict(self._counting)
-        with ExitStack() as undo:
+        with ExitStack() as undo, wrapping_steps(self._switch.wrap_direct_step):
             if patch is not None and patch.code is not None:
                 replacements[patch.code] = self._compile(patch.code, patch.edit)
             if patch is not None and patch.variable is not None:

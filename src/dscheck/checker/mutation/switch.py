@@ -9,8 +9,11 @@ from typing import Any
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import ReadOnly
-from dscheck.checker.notation.run import Run, current_run
+from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import SetupRun
+from dscheck.checker.rules.audits.identity import ObjectRun
+from dscheck.checker.rules.direct.encoded_run import EncodedRun
+from dscheck.checker.rules.direct.hooks import Step
 from dscheck.checker.rules.runs.read_only_runs import RefinementRun
 from dscheck.checker.rules.runs.tracked_run import TrackedRun
 from dscheck.common.errors import ModelError
@@ -34,7 +37,9 @@ class Switch:
     def reset(self, max_iterations: int | None) -> None:
         """Prepare for a search in which one step may make this many loop iterations."""
         self._max_iterations = max_iterations
-        self._run: Run | None = None
+        self._run: object = None
+        self._direct_step: object = None
+        """Identifies the direct run of a step, while it lasts."""
         self._iterations = 0
         self.most_iterations = 0
         """The largest number of loop iterations in one step."""
@@ -43,11 +48,30 @@ class Switch:
         self.discarded: object = None
         """The target of a dropped assignment."""
 
-    def _find_step(self) -> Run | None:
-        """Return the current run, unless it is a property, a `setup` or a step of the abstract model."""
+    def wrap_direct_step(self, model: Model, step: Step) -> Step:
+        """Return a function that runs a step directly, with the mutation."""
+
+        def run() -> Any:
+            self._direct_step = object()
+            try:
+                return step()
+            finally:
+                self._direct_step = None
+
+        return run if self._is_mutated(model) else step
+
+    def _is_mutated(self, model: Model) -> bool:
+        return (type(model), model.params) == self._identity
+
+    def _find_step(self) -> object:
+        """Identify the current run. Return None for a property, a `setup` or a step of the abstract model."""
         run = current_run()
-        is_other = isinstance(run, ReadOnly | RefinementRun | SetupRun) or (
-            isinstance(run, TrackedRun) and (type(run.model), run.model.params) != self._identity
+        if isinstance(run, EncodedRun):
+            return self._direct_step
+        is_other = (
+            isinstance(run, ReadOnly | RefinementRun | SetupRun)
+            or (isinstance(run, ObjectRun) and not run.is_step)
+            or (isinstance(run, TrackedRun) and not self._is_mutated(run.model))
         )
         return None if is_other else run
 

@@ -15,6 +15,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.diagnostics.growth import find_outgrown
+from dscheck.checker.search.exploration import audit_direct_runs
 from dscheck.checker.search.explore import explore
 from dscheck.checker.search.lint.mistakes import skip_mistakes
 from dscheck.checker.search.omissions import list_advisory
@@ -50,12 +51,10 @@ class Trial:
 
     def __init__(self, model: Model, options: Mapping[str, Any], **original_options: Any) -> None:
         """Check the original. `options` are those of `explore`; `original_options` apply to it alone."""
-        # A direct run does not show the switch whether it is a step, and leaves no footprint to compare.
-        options = {**options, "direct": "off"}
         self.model, self.options = model, options
         self.mutations = Mutations(model)
         self.patches = {patch.mutation.key: patch for patch in self.mutations.patches}
-        with self.mutations.apply(None, None) as switch:
+        with self.mutations.apply(None, None) as switch, audit_direct_runs():
             self.original = original = explore(model, **options, **original_options)
         self._max_iterations = max(_MIN_ITERATIONS, _ITERATION_FACTOR * switch.most_iterations)
         self.max_states: int = options["states"] or STATE_FACTOR * original.states + EXTRA_STATES
@@ -94,6 +93,7 @@ class Trial:
     def _search(self, task: Task, **resources: Any) -> Result:
         limits = {"states": self.max_states, "time": self._seconds, "audit": "none", "layers": None}
         options = {**self.options, **limits, **resources, "raise_on_interrupt": True}
+        options["direct"] = self.original.request.direct  # "off" if the original applies `is` to values
         if task.properties is not None:
             options["deadlock"] = "deadlock" in task.properties and self.original.request.deadlock
             checked = [checked.name for checked in self.original.properties]
@@ -102,7 +102,7 @@ class Trial:
             # An advisory property fails a search only if selected. Select those that the original satisfies.
             missed = set(advisory).intersection(self.original.unreached)
             options["properties"] = [one.name for one in self.original.properties if one.name not in missed]
-        with plain_counterexamples(), skip_mistakes():
+        with plain_counterexamples(), skip_mistakes(), audit_direct_runs():
             try:
                 return explore(self.model, **options)
             except NotSymmetric:  # the mutation has broken the symmetry

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
@@ -53,6 +55,18 @@ AUDIT_TIME_SHARE: Final = 0.03
 """The share of a time limit that is reserved, so that a search that times out is still audited."""
 _MIN_SECONDS: Final = 0.001
 """The time limit of a search that starts after the time is up. A limit must be positive."""
+
+_audits_direct_runs: ContextVar[bool] = ContextVar("direct runs are always audited", default=False)
+
+
+@contextmanager
+def audit_direct_runs() -> Iterator[None]:
+    """Repeat a search whose direct runs depend on object identity with tracked runs, even without audits."""
+    token = _audits_direct_runs.set(True)
+    try:
+        yield
+    finally:
+        _audits_direct_runs.reset(token)
 
 
 class _Audit(NamedTuple):
@@ -193,6 +207,10 @@ class Exploration:
         return sum(system.python_seconds for system in self._systems)
 
     @property
+    def _has_run_directly(self) -> bool:
+        return any(method.direct_runs for method in self._system.direct.policy.methods.values())
+
+    @property
     def _costs(self) -> tuple[MethodCost, ...]:
         return list_costs(
             ("" if system is self._system else f"{system.model}.", system.profiler)
@@ -272,6 +290,8 @@ class Exploration:
         """Run footprints again, to detect a model that depends on more than its state."""
         audit = self._request.audit
         if audit == "none":
+            if _audits_direct_runs.get() and self._has_run_directly:
+                self._audit_identity(report)
             return _Audit(0, is_complete=True)
         try:
             audited = self._system.audit(
@@ -286,10 +306,9 @@ class Exploration:
         audit = self._system.identity_audit
         if not (name := audit.find_dependent_method(report.trace, self._budget)):
             return
-        has_run_directly = any(method.direct_runs for method in self._system.direct.policy.methods.values())
-        if has_run_directly and self._checkpoint is None:  # a checkpoint's states must not be discarded
+        if self._has_run_directly and self._checkpoint is None:  # a checkpoint's states must not be discarded
             self.needs_tracked_runs = True
-        elif not audit.compare_with_python(self._budget) or has_run_directly:
+        elif not audit.compare_with_python(self._budget) or self._has_run_directly:
             self._identity_warnings.append(
                 f"{name} applies `is` to values, and only some of its runs were compared with Python: "
                 f"{IDENTITY_ADVICE}"

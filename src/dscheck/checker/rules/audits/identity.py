@@ -41,14 +41,16 @@ Read = Callable[[Place, Any], Any]
 """Returns the object that a run sees at a place, given the stored one."""
 
 
-class _ObjectRun(TrackedRun):
+class ObjectRun(TrackedRun):
     """A run that reads whole values, and takes their objects from a function."""
 
     def __init__(self, system: CompiledModel, state: State, read: Read, picks: Sequence[int] = ()) -> None:
         super().__init__(system.encoding, observe_state(state), picks)
         self._read = read
-        self.earlier: _ObjectRun = self
+        self.earlier: ObjectRun = self
         """The run that `before` reads."""
+        self.is_step = False
+        """Whether it performs a step, and not a predicate."""
 
     @property
     def objects(self) -> dict[Place, Any]:
@@ -125,7 +127,7 @@ class IdentityAudit:
                 break
             for picks in self._list_picks(tree, state):
                 reads = (_read_fresh, read_shared, _read_stored)
-                runs = (_ObjectRun(system, state, read, picks) for read in reads)
+                runs = (ObjectRun(system, state, read, picks) for read in reads)
                 first, *others = (self._perform(tree, state, run) for run in runs)
                 if not all(_is_same_outcome(first, other) for other in others):
                     return system.instances[tree].name
@@ -144,9 +146,10 @@ class IdentityAudit:
             return [run.run.picks for run in islice(self._system.runs(tree, state), _MAX_SAMPLED_CHOICES)]
         return [()] if kind in PREDICATES else []
 
-    def _perform(self, tree: int, state: State, run: _ObjectRun) -> Any:
+    def _perform(self, tree: int, state: State, run: ObjectRun) -> Any:
         """Return a predicate's result, the successor state, None if disabled, or an exception's class."""
         system, instance = self._system, self._system.instances[tree]
+        run.is_step = instance.kind in STEPS
         try:
             with system.model.layout.lock, running(run):
                 result = instance.perform(run)
@@ -157,7 +160,7 @@ class IdentityAudit:
         except BaseException as raised:
             raise_if_out_of_memory(raised)
             return type(raised)
-        return system.encoding.slots.apply(state, *run.effects()) if instance.kind in STEPS else int(result)
+        return system.encoding.slots.apply(state, *run.effects()) if run.is_step else int(result)
 
     def compare_with_python(self, budget: Budget) -> bool:
         """Search with Python's own objects; return whether that has covered all states and objects.
@@ -196,7 +199,7 @@ class IdentityAudit:
         aliasing = ((id_ if id_ in self._constants else None, frozenset(at)) for id_, at in holders.items())
         return trim_state(visit.state), frozenset(aliasing)
 
-    def _note_constants(self, tree: int, visit: _Visit, run: _ObjectRun) -> None:
+    def _note_constants(self, tree: int, visit: _Visit, run: ObjectRun) -> None:
         """Repeat a run, and keep the objects that it writes both times and did not take from the state."""
         if not (written := _list_parts(run.objects.values())):
             return
@@ -243,8 +246,8 @@ class IdentityAudit:
             run.earlier = self._start_run(before)
             self._compare(tree, after, run, int(holds) if error is None else type(error))
 
-    def _start_run(self, visit: _Visit, picks: Sequence[int] = ()) -> _ObjectRun:
-        return _ObjectRun(self._system, visit.state, visit.objects.get, picks)
+    def _start_run(self, visit: _Visit, picks: Sequence[int] = ()) -> ObjectRun:
+        return ObjectRun(self._system, visit.state, visit.objects.get, picks)
 
     def _outcome_of(self, tree: int, state: State, tracked: Footprint) -> Any:
         """Return the outcome of a tracked run in the form of `_perform`."""
@@ -256,7 +259,7 @@ class IdentityAudit:
             None if tracked.leaf == DISABLED else self._system.encoding.slots.apply(state, *tracked.effects)
         )
 
-    def _compare(self, tree: int, visit: _Visit, run: _ObjectRun, expected: Any) -> None:
+    def _compare(self, tree: int, visit: _Visit, run: ObjectRun, expected: Any) -> None:
         if _is_same_outcome(self._perform(tree, visit.state, run), expected):
             return
         instance = self._system.instances[tree]

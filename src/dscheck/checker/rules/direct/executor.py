@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
+from dscheck.checker.rules.direct.hooks import wrap_step
 from dscheck.checker.rules.instances import STEPS, TRIGGER
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.common.errors import recording_raised
@@ -127,7 +128,7 @@ class Executor:
         call = partial(instance.source, system.model, *instance.args)  # `perform` without its checks
         if instance.kind in STEPS:
             is_unguarded = instance.kind == "action" and not system.model.layout.up
-            return self._build_step(call if is_unguarded else perform)
+            return self._build_step(wrap_step(system.model, call if is_unguarded else perform))
         if instance.kind == "refines":
             return partial(self._map, tree, perform)
         state, if_true = self._state, system.encode_result(instance, 1)

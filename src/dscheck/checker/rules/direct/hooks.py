@@ -1,0 +1,36 @@
+"""A hook around the direct runs of steps.
+
+One run object serves all direct runs. So the current run does not show the model's code whether it is in a
+step or a property, nor where a step begins. Mutated code must know both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+Step = Callable[[], Any]
+StepWrapper = Callable[["Model", Step], Step]
+
+_wrapper: ContextVar[StepWrapper | None] = ContextVar("the wrapper of direct steps", default=None)
+
+
+@contextmanager
+def wrapping_steps(wrapper: StepWrapper) -> Iterator[None]:
+    """Make the searches of this block wrap each step that they run directly."""
+    token = _wrapper.set(wrapper)
+    try:
+        yield
+    finally:
+        _wrapper.reset(token)
+
+
+def wrap_step(model: Model, step: Step) -> Step:
+    """Return the function to call for a direct run of a model's step."""
+    wrapper = _wrapper.get()
+    return step if wrapper is None else wrapper(model, step)
