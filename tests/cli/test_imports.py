@@ -28,6 +28,18 @@ PICTURES = (
 )
 HISTORIES = ("dscheck.histories", "dscheck.consistency")
 MODELS = ("dscheck.checker.notation", "dscheck.checker.rules", "dscheck.checker.search", "dscheck.models")
+OPTIONAL = (
+    "dscheck.checker.rules.monitors",
+    "dscheck.checker.search.symbolic",
+    "dscheck.checker.search.temporal",
+    "dscheck.checker.traces",
+    "dscheck.specifications",
+    "difflib",
+    "html",
+    "queue",
+    "tomllib",
+)
+"""What an explicit search does not need, if it checks only invariants and they hold."""
 
 
 @pytest.mark.slow
@@ -35,7 +47,7 @@ MODELS = ("dscheck.checker.notation", "dscheck.checker.rules", "dscheck.checker.
     ("command", "forbidden"),
     [
         ("--help", (*HEAVY, *PICTURES, *HISTORIES, *MODELS, "dscheck.cli.commands.explore")),
-        ("explore two_phase_commit --nodes 2", (*HEAVY, *PICTURES, *HISTORIES, "xml", "tempfile")),
+        ("explore two_phase_commit --nodes 2", (*HEAVY, *PICTURES, *HISTORIES, *OPTIONAL, "xml", "tempfile")),
         ("explore two_phase_commit --nodes 2 --engine symbolic", (*HEAVY, *PICTURES, *HISTORIES)),
         ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "z3", *HISTORIES)),
         ("models", (*HEAVY, *PICTURES, *HISTORIES)),
@@ -54,3 +66,29 @@ def test_command_avoids_unneeded_imports(tmp_path: Path, command: str, forbidden
     assert not [
         name for name in imported if any(f"{name}.".startswith(f"{package}.") for package in forbidden)
     ]
+
+
+QUEUE = """
+from dscheck import Model, action, always, var
+
+class Queue(Model):
+    size: int = var(0)
+
+    @action
+    def push(self):
+        self.size = 1
+
+    @always
+    def is_empty(self):
+        return self.size == 0
+"""
+
+
+@pytest.mark.slow
+def test_files_beside_a_model_do_not_hide_modules_that_are_imported_later(tmp_path: Path) -> None:
+    for name in ("queue", "html", "graphlib"):
+        (tmp_path / f"{name}.py").write_text(QUEUE, "utf-8")
+    run = [sys.executable, "-P", "-c", SCRIPT, "explore", "queue.py", "--engine=auto", "--html=page.html"]
+    done = subprocess.run(run, capture_output=True, text=True, cwd=tmp_path, timeout=120)
+    assert done.returncode == 1, done.stderr
+    assert "Queue violates is_empty" in (tmp_path / "page.html").read_text("utf-8")

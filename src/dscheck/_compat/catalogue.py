@@ -1,4 +1,4 @@
-"""The former names of the catalogue's classes, functions and methods, which `catalogue_names.toml` lists.
+"""The former names of the catalogue's classes, functions and methods, which `catalogue_names.json` lists.
 
 The model files have only the current names. The former ones keep working in three ways:
 
@@ -11,6 +11,7 @@ The model files have only the current names. The former ones keep working in thr
 
 from __future__ import annotations
 
+import json
 import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
@@ -52,9 +53,7 @@ class RenamedProperty(str):
 @cache
 def read_table() -> dict[str, dict[str, str]]:
     """Return the current names by model name and former name."""
-    import tomllib  # only catalogue models need it
-
-    return tomllib.loads(Path(__file__).with_name("catalogue_names.toml").read_text("utf-8"))
+    return dict(json.loads(Path(__file__).with_name("catalogue_names.json").read_bytes()))
 
 
 def is_in_catalogue(definition: object) -> bool:

@@ -15,7 +15,7 @@ from typing import Final
 from dscheck._compat.catalogue import list_class_names, map_class_names
 from dscheck.checker.notation.model import Model
 from dscheck.common.errors import DscheckError
-from dscheck.common.importing import import_file
+from dscheck.common.importing import import_file, import_shadowed_modules
 from dscheck.common.spelling import resolve_name, suggest
 
 _PACKAGE: Final = "dscheck.models"
@@ -170,4 +170,5 @@ def class_name(stem: str) -> str:
 
 
 def _import_model_file(path: Path) -> ModuleType:
+    import_shadowed_modules(path.parent)  # so that the model does not take the name of one
     return import_file(path, path.stem if path.stem not in sys.modules else f"dscheck_model_{path.stem}")

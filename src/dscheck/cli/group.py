@@ -9,7 +9,7 @@ import os
 import sys
 import traceback
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from importlib import import_module
 from io import StringIO
@@ -25,6 +25,7 @@ from dscheck.cli.output.console import prepare_streams, show, silence, write_str
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
 from dscheck.common.option_names import format_flag, qualify_flag, use_formatter
+from dscheck.common.resources import exempt_from_collection
 from dscheck.common.spelling import resolve_name, similar_names, suggest
 from dscheck.common.text import Line, escape_lines, escape_unprintable
 from dscheck.common.verdict import EXIT_BUG, Verdict
@@ -65,6 +66,13 @@ _COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() f
 class LazyGroup(click.Group):
     """A command group that imports a command only when it is used, to keep start-up fast."""
 
+    _owns_process = False
+
+    def __call__(self, *args: Any, **kwargs: Any) -> Any:
+        """Run as the `dscheck` program. A test runner calls `main` instead."""
+        self._owns_process = True
+        return super().__call__(*args, **kwargs)
+
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(_COMMANDS)
 
@@ -94,7 +102,8 @@ class LazyGroup(click.Group):
         name = resolve_name(typed, _COMMANDS)
         if name is None and not ctx.resilient_parsing:
             raise click.UsageError(f"there is no command {typed!r}. {_suggest_command(typed)}", ctx)
-        return super().resolve_command(ctx, [name or typed, *rest])
+        with exempt_from_collection() if self._owns_process else nullcontext():
+            return super().resolve_command(ctx, [name or typed, *rest])
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         for task, commands in _COMMANDS_BY_TASK.items():

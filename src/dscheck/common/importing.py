@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import io
+import os
 import sys
 import traceback
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from importlib import import_module
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.user_frames import last_frame_in
@@ -19,6 +21,17 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+_ON_DEMAND: Final = "bz2 decimal difflib fractions graphlib heapq html lzma numbers queue shutil zlib"
+"""Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
+
+
+def import_shadowed_modules(folder: Path) -> None:
+    """Import the standard modules that a file such as `queue.py` hides once its folder is on `sys.path`."""
+    for name in _ON_DEMAND.split():
+        if os.path.exists(folder / f"{name}.py") or os.path.exists(folder / name):
+            with suppress(ImportError):  # Python can be built without the compression libraries
+                import_module(name)
+
 
 def import_file(path: Path, name: str) -> ModuleType:
     """Import a file as the module `name`, with its folder on `sys.path`.
@@ -28,6 +41,7 @@ def import_file(path: Path, name: str) -> ModuleType:
     """
     if not path.is_file():
         raise DscheckError(f"there is no file {path}")
+    import_shadowed_modules(path.resolve().parent)
     spec = spec_from_file_location(name, path.resolve())
     assert spec is not None
     assert spec.loader is not None

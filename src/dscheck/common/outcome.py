@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
-from html import escape
 from typing import TYPE_CHECKING, Self
 
 from dscheck.common.report.text import render_lines
@@ -77,4 +76,6 @@ class Outcome(ABC):
     def _repr_html_(self) -> str:
         """Return the page in an iframe, which isolates its styles from a notebook's."""
         style = f"width:100%;height:{min(900, self._height())}px;border:0"
+        from html import escape
+
         return f'<iframe style="{style}" sandbox="allow-scripts" srcdoc="{escape(self.to_html())}"></iframe>'

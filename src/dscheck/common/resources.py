@@ -139,3 +139,19 @@ def collect_garbage_rarely() -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*thresholds)
+
+
+@contextmanager
+def exempt_from_collection() -> Iterator[None]:
+    """Run a block of imports, and then hide all objects from the garbage collector.
+
+    They live as long as the process, but would be traversed in every full collection, and again at exit.
+    """
+    was_enabled = gc.isenabled()
+    try:
+        gc.disable()
+        yield
+        gc.freeze()
+    finally:
+        if was_enabled:
+            gc.enable()

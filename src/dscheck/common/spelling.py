@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from difflib import get_close_matches
 from typing import Final
 
 _MAX_SUGGESTIONS: Final = 3
@@ -32,6 +31,8 @@ def similar_names(typed: str, names: Iterable[str]) -> list[str]:
         candidates = [name for normalized, name in known.items() if matches(normalized, wanted)]
         if len(wanted) >= _MIN_SUBSTRING and 0 < len(candidates) <= _MAX_SUGGESTIONS:
             return candidates
+    from difflib import get_close_matches
+
     return [known[normalized] for normalized in get_close_matches(wanted, known, n=1)]
 
 

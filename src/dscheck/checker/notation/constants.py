@@ -7,7 +7,6 @@ wrong. Such a change raises an error where it happens.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from difflib import get_close_matches
 from inspect import get_annotations
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -54,6 +53,8 @@ def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
         raise ModelError(f"{owner}.{name} = ...: parameters are constant; declare a variable with var(...)")
     if in_setup or hasattr(type(getattr(cls, name, None)), "__set__"):
         return
+    from difflib import get_close_matches
+
     similar = get_close_matches(name, variables_of(cls), n=1)
     hint = f" (or did you mean `{similar[0]}`?)" if similar else ""
     raise ModelError(

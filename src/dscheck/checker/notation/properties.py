@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from inspect import isfunction
-from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeAlias, TypeVar, cast, overload
 
 from dscheck._compat.catalogue import list_renamed_methods, translate_name, with_former_name
 from dscheck.checker.notation.closures import needs_arguments
@@ -15,12 +15,12 @@ from dscheck.checker.notation.marks import Declared, declared_in, mark
 from dscheck.checker.notation.pinned import PinnedCounterexample
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, current_run, require_run
 from dscheck.common.errors import ModelError, user_code
-from dscheck.specifications.specification import Specification
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.operations import Event
+    from dscheck.specifications.specification import Specification
 
 T = TypeVar("T")
 Property = TypeVar("Property", bound=Callable[..., bool])
@@ -37,6 +37,8 @@ MONITORED = ("linearizable", "sequentially_consistent")
 """The kinds of properties that a monitor checks on the recorded client operations."""
 TEMPORAL = "temporal"
 LIVENESS = ("recoverable", "eventually", "leads_to", "always_eventually", "eventually_always", TEMPORAL)
+NEED_FAIRNESS = tuple(kind for kind in LIVENESS if kind != "recoverable")
+"""The kinds of properties that quantify over fair runs."""
 PROPERTIES = ("always", "every_step", "sometimes", "refines", *MONITORED, *LIVENESS)
 """All kinds of properties: safety, reachability and liveness."""
 SAFETY = ("always", "every_step", "refines", *MONITORED)
@@ -219,7 +221,7 @@ def refines(spec: Callable[[Any], Model]) -> Callable[[Abstraction], Abstraction
     return lambda function: mark(function, "refines", spec=spec)
 
 
-Spec = Specification | type[Specification] | Callable[[Any], Specification]
+Spec: TypeAlias = "Specification | type[Specification] | Callable[[Any], Specification]"
 """A specification, a specification class, or a function from the model to a specification."""
 
 
@@ -246,6 +248,8 @@ def sequentially_consistent(spec: Spec) -> Callable[[Operations], Operations]:
 def specification_of(declared: Declared, model: Model) -> Specification:
     """Return the specification of a @linearizable or @sequentially_consistent property."""
     spec: Any = declared.options["spec"]
+    from dscheck.specifications.specification import Specification
+
     with user_code(declared):
         specification = spec() if isinstance(spec, type) else spec
         if not isinstance(specification, Specification) and callable(specification):

@@ -25,7 +25,6 @@ from dscheck.checker.rules.instances import (
     delivery_steps,
     fair_batches,
 )
-from dscheck.checker.rules.monitors.properties import monitored_properties
 from dscheck.checker.rules.profiler import Profiler
 from dscheck.checker.rules.runs.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun, RefinementRun
@@ -71,7 +70,11 @@ class CompiledModel(ABC):
         self.model = model
         self.surroundings = surroundings
         self.rules = Rules()
-        monitored = monitored_properties(model, selected)
+        monitored = []
+        if any(map(model.declared, MONITORED)):
+            from dscheck.checker.rules.monitors.properties import monitored_properties
+
+            monitored = monitored_properties(model, selected)
         self.encoding = Encoding(model, self.rules, monitored, legacy=legacy)
         self.initial = encode_initial_states(self.encoding)
         self.instances: list[Instance] = []

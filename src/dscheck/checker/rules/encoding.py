@@ -9,7 +9,6 @@ from dscheck._engine import Rules
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import order
 from dscheck.checker.rules.filters.loops import Loops
-from dscheck.checker.rules.monitors.properties import MonitoredProperty
 from dscheck.checker.rules.networks import create_network
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.slot_table import Slots
@@ -17,6 +16,7 @@ from dscheck.checker.rules.slot_table import Slots
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.monitors.properties import MonitoredProperty
 
 
 class Encoding:

@@ -29,7 +29,6 @@ from dscheck.checker.rules.instances import (
     monitor_instances,
     predicate_instances,
 )
-from dscheck.checker.rules.reduction.permutations import PermutationTables
 from dscheck.checker.rules.reduction.transposition import map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.common.errors import ModelError, user_code
@@ -37,6 +36,7 @@ from dscheck.common.errors import ModelError, user_code
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
 
 
@@ -145,6 +145,8 @@ class System(CompiledModel):
 
         The symmetry is only presumed; the engine checks it.
         """
+        from dscheck.checker.rules.reduction.permutations import PermutationTables
+
         self._permutations = PermutationTables(self, classes, max_compared)
         self.has_symmetry = True
         for tree, instance in enumerate(list(self.instances)):

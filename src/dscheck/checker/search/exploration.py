@@ -6,24 +6,22 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.inheritance import explain_violation
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.properties import SAFETY
+from dscheck.checker.notation.properties import LIVENESS, SAFETY, TEMPORAL
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.identity import IDENTITY_ADVICE
 from dscheck.checker.rules.audits.surroundings import Surroundings, prepared
 from dscheck.checker.rules.profiler import MethodCost, list_costs
-from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.checkpoint import (
     Checkpoint,
     storage_options,
 )
-from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.diagnostics.accounting import build_account, find_untested_durable
 from dscheck.checker.search.diagnostics.coverage import Goal, collect_goals, count_actions, measure_coverage
 from dscheck.checker.search.diagnostics.growth import find_growing
@@ -34,20 +32,21 @@ from dscheck.checker.search.lint.mistakes import find_mistakes, reject_reads_of_
 from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
-from dscheck.checker.search.reduction.view import ViewAudit
 from dscheck.checker.search.request import (
     Request,
 )
 from dscheck.checker.search.result import Result, build_empty_result
-from dscheck.checker.search.symbolic.report import SymbolicReport
-from dscheck.checker.search.temporal.formulas import check_formula_sizes
-from dscheck.checker.search.temporal.liveness import LivenessResult, check_liveness, list_liveness_properties
-from dscheck.checker.search.worker_pool import WorkerPool
-from dscheck.checker.traces.finding import Finding
-from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.verdict import Verdict
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.reduction.quotient import Quotient
+    from dscheck.checker.search.symbolic.report import SymbolicReport
+    from dscheck.checker.search.temporal.liveness import LivenessResult
+    from dscheck.checker.search.worker_pool import WorkerPool
+    from dscheck.checker.traces.finding import Finding
+    from dscheck.checker.traces.trace import Trace
 
 AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
@@ -136,6 +135,8 @@ class Exploration:
             system = self._system
             direct = system.direct if self._request.walks is None else None
             if self._model.declared(VIEW) and self._request.walks is None:
+                from dscheck.checker.rules.reduction.quotient import Quotient
+
                 self._quotient = Quotient(system)
             self._search = Search(
                 system.rules,
@@ -162,7 +163,10 @@ class Exploration:
             with enforce_limits(self._seconds, self._request.memory) as enforced:
                 self._budget.watchdog = enforced.watchdog
                 self._reset_system()
-                check_formula_sizes(self._system)
+                if self._model.declared(TEMPORAL):
+                    from dscheck.checker.search.temporal.formulas import check_formula_sizes
+
+                    check_formula_sizes(self._system)
                 self._reduction = SymmetryReduction(self._system, self._request)
                 self._reduction.can_pause = self._checkpoint is None and self._pool is None
                 if self._checkpoint is not None and self._checkpoint.symmetry_classes is not None:
@@ -253,14 +257,20 @@ class Exploration:
         self, report: Report | SymbolicReport, progress: Callable[[dict[str, int]], None] | None
     ) -> LivenessResult | None:
         """Check the liveness properties if the search has finished. Return None if there are none."""
-        names = list_liveness_properties(self._system)
-        if not names:
+        if not self._system.trees(*LIVENESS):
             return None
+        from dscheck.checker.search.temporal.liveness import (
+            LivenessResult,
+            check_liveness,
+            list_liveness_properties,
+        )
+
+        names = list_liveness_properties(self._system)
         if report.stop not in ("exhausted", "depth"):
             return LivenessResult(report.stop, names)
         limits: dict[str, Any] = {"memory": self._request.memory, "seconds": self._engine_budget.seconds_left}
         bounded = report.stop == "exhausted" and report.pruned > 0
-        if isinstance(report, SymbolicReport):
+        if not isinstance(report, Report):
             from dscheck.checker.search.symbolic import liveness as symbolic  # imported lazily
 
             liveness = symbolic.check_liveness(report.sets, bounded=bounded, progress=progress, **limits)
@@ -283,6 +293,8 @@ class Exploration:
             reason = f"{liveness.unconfirmed} has a counterexample under {name} that the model cannot replay"
             self._view_doubt = Doubt(reason, "add what the steps and properties depend on to the view")
         elif report.stop in ("exhausted", "depth"):
+            from dscheck.checker.search.reduction.view import ViewAudit
+
             audit = ViewAudit(self._system, self._search, self._quotient)
             self._view_doubt = audit.find_doubt(self._request, self._budget)
 
@@ -322,7 +334,7 @@ class Exploration:
         liveness: LivenessResult | None,
     ) -> Result:
         system, request, seconds = self._system, self._request, self._budget.elapsed()
-        store = report if isinstance(report, SymbolicReport) else self._search
+        store = self._search if isinstance(report, Report) else report
         assert store is not None
         goals = collect_goals(system, store, report, request.properties)
         trace, finding, is_unminimized = self._build_counterexample(report)
@@ -375,7 +387,7 @@ class Exploration:
             checkpoint=self._checkpoint_folder,
             checkpoint_error=(isinstance(report, Report) and report.journal_error) or "",
             store_bytes=report.bytes,
-            nodes=report.nodes if isinstance(report, SymbolicReport) else None,
+            nodes=None if isinstance(report, Report) else report.nodes,
             trace_unminimized=is_unminimized,
             symmetry=self._reduction.summarize(report),
             cluster=self._pool.stats if self._pool else None,
@@ -404,10 +416,14 @@ class Exploration:
         """Return the first goal that was not reached. An advisory one only gets a warning."""
         advisory = list_advisory(self._model, self._request)
         missed = (goal.name for goal in goals if not goal.reached and goal.name not in advisory)
-        return next((Finding("sometimes", name) for name in missed), None)
+        if (name := next(missed, None)) is None:
+            return None
+        from dscheck.checker.traces.finding import Finding
+
+        return Finding("sometimes", name)
 
     def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
-        store = report if isinstance(report, SymbolicReport) else self._search
+        store = self._search if isinstance(report, Report) else report
         found = find_mistakes(
             self._system,
             store if self._request.walks is None else None,
@@ -433,8 +449,10 @@ class Exploration:
     ) -> tuple[Trace | None, Finding | None, bool]:
         """Return the fields of a `Counterexample`; the trace and finding are None if there is none."""
         if report.finding is None:
-            return None, None, isinstance(report, SymbolicReport) and report.has_untraced_violation
+            return None, None, not isinstance(report, Report) and report.has_untraced_violation
         seconds, is_exhaustive = self._budget.seconds_left, self._request.walks is None
+        from dscheck.checker.search.counterexample import build_counterexample
+
         return build_counterexample(self._system, report, seconds=seconds, minimize=is_exhaustive)
 
 

@@ -7,18 +7,18 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from os import PathLike
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import resolve_parameters
+from dscheck.checker.notation.properties import TEMPORAL
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
 from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.omissions import find_failed, omit_properties
-from dscheck.checker.search.race import race
-from dscheck.checker.search.reduction.view import resolve_engine
 from dscheck.checker.search.request import (
     DEFAULT_INTERVAL_SECONDS,
     Audit,
@@ -32,13 +32,14 @@ from dscheck.checker.search.request import (
     resolve_model,
 )
 from dscheck.checker.search.result import Result, build_empty_result
-from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
-from dscheck.checker.search.worker_pool import WorkerPool
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import collect_garbage_rarely, default_workers
+
+if TYPE_CHECKING:
+    from dscheck.checker.search.worker_pool import WorkerPool
 
 _RESERVED: Final = [
     "depth",
@@ -152,19 +153,35 @@ def explore(
     try:
         model = setup.resolve(model, params)
         request = build_request(type(model), arguments)
-        request = resolve_engine(model, request, has_checkpoint=checkpoint is not None)
-        request = fit_engine_to_formulas(model, request)
+        request = _fit_engine(model, request, has_checkpoint=checkpoint is not None)
         models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
     except _SetupLimitError as stopped:
         return replace(stopped.result.with_warnings_accounted(strict=strict), shows_profile=profile)
     with connected(cluster) as machines, collect_garbage_rarely():
-        pool = WorkerPool(machines, workers, memory) if machines else None
+        pool = None
+        if machines:
+            from dscheck.checker.search.worker_pool import WorkerPool
+
+            pool = WorkerPool(machines, workers, memory)
         search = _Search(from_arguments(RunOptions, arguments), pool, setup.seconds)
         if raise_on_interrupt:
             result = raise_if_interrupted(lambda: search.run(models, request, progress))
         else:
             result = search.run(models, request, progress)
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
+
+
+def _fit_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:
+    """Return the request with an engine that supports the model's view and formulas."""
+    if model.declared(VIEW):
+        from dscheck.checker.search.reduction.view import resolve_engine
+
+        request = resolve_engine(model, request, has_checkpoint=has_checkpoint)
+    if model.declared(TEMPORAL):
+        from dscheck.checker.search.temporal.formulas import fit_engine_to_formulas
+
+        request = fit_engine_to_formulas(model, request)
+    return request
 
 
 class _SetupLimitError(Exception):
@@ -212,6 +229,8 @@ class _Search:
     def run(self, models: Sequence[Model], request: Request, progress: Progress | None) -> Result:
         """`models` has an instance of the model for each engine."""
         if request.engine == "auto":
+            from dscheck.checker.search.race import race
+
             return race(models, request, self._start_budget(request), self._run_engine, progress)
         return self._run_engine(models[0], request, progress)
 

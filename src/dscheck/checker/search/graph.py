@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import evaluate_property
-from dscheck.checker.traces.from_engine import count_messages, format_variables
 from dscheck.common.errors import DscheckError
 
 if TYPE_CHECKING:
@@ -42,6 +41,8 @@ class StateGraph:
         indices = sorted({*range(self._states + len(self._merged))}.difference(self._merged))
         for index in indices:
             state = self.search.state(index)
+            from dscheck.checker.traces.from_engine import count_messages, format_variables
+
             graph.add_node(
                 index,
                 variables=format_variables(self.system, state),

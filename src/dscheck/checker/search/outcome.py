@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 from dscheck._compat import aliases
 from dscheck.checker.notation.revisions import find_revision
-from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
@@ -131,7 +130,11 @@ class ModelOutcome(Outcome):
 
     def _build_details(self) -> Iterator[Block]:
         """Yield the blocks of the report that follow its facts."""
-        lines = [] if self.trace is None else format_counterexample(self.trace, self.finding)
+        lines = []
+        if self.trace is not None:
+            from dscheck.checker.traces.terminal import format_counterexample
+
+            lines = format_counterexample(self.trace, self.finding)
         yield Figure(self._draw_evidence, fallback=[Preformatted(lines)])
 
     def _draw_evidence(self) -> str:

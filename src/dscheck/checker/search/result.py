@@ -19,8 +19,6 @@ from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.checker.search.outcome import ModelOutcome, find_origin
 from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.request import Request
-from dscheck.checker.search.worker_pool import ClusterStats
-from dscheck.checker.traces.finding import Finding
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, format_size, join_first, plural
 from dscheck.common.limits import STOP_REASONS
@@ -32,6 +30,8 @@ if TYPE_CHECKING:
     import networkx as nx
 
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.search.worker_pool import ClusterStats
+    from dscheck.checker.traces.finding import Finding
 
 _ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "sequentially consistent"}
 

@@ -6,7 +6,6 @@ import os
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
-from shutil import get_terminal_size
 from typing import Any, Final, TextIO
 
 import click
@@ -63,6 +62,8 @@ def _get_width(stream: TextIO) -> int:
     Return 0 if there is neither, so that in a pipe or a file each fact stays on one line for `grep`.
     """
     if stream.isatty() or os.environ.get("COLUMNS"):
+        from shutil import get_terminal_size
+
         return max(get_terminal_size().columns, _MIN_WIDTH)
     return 0
 

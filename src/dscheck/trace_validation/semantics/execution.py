@@ -20,10 +20,10 @@ from dscheck.checker.notation.sequences import Items, MethodCall
 from dscheck.checker.notation.values import check_value, key, order
 from dscheck.checker.rules.monitors.properties import (
     MonitoredProperty,
-    check_event_is_monitored,
     monitored_properties,
 )
 from dscheck.checker.rules.runs.step_run import detach
+from dscheck.checker.rules.runs.tracked_run import check_event_is_monitored
 from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, LongItems, toggle_member
 from dscheck.trace_validation.semantics.matching import ATOMS, matches
 from dscheck.trace_validation.semantics.network import Network

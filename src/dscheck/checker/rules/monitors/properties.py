@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 from dscheck.checker.notation.operations import Event
 from dscheck.checker.notation.properties import MONITORED, specification_of
 from dscheck.checker.notation.run import Place, Run
-from dscheck.checker.notation.values import format_value, key
+from dscheck.checker.notation.values import key
 from dscheck.checker.rules import faults
 from dscheck.checker.rules.monitors.linearizability import Linearizability
 from dscheck.checker.rules.monitors.monitor import EventUpdate, Monitor
 from dscheck.checker.rules.monitors.sequential import SequentialConsistency
 from dscheck.checker.rules.monitors.steps import StepTable
-from dscheck.common.errors import ModelError, UnpairedOperation
+from dscheck.common.errors import UnpairedOperation
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
@@ -65,19 +65,3 @@ def monitored_properties(model: Model, selected: Iterable[str]) -> list[Monitore
         if declared.name in names
         for args in model.instances_of(declared)
     ]
-
-
-def check_event_is_monitored(model: Model, event: Event) -> None:
-    """Reject an event on an object that none of the model's monitored properties covers."""
-    declared = [method for kind in MONITORED for method in model.declared(kind)]
-    objects = [args[0] if args else None for method in declared for args in model.instances_of(method)]
-    if declared and key(event.on) not in map(key, objects):
-        names = ", ".join(sorted({format_value(on) for on in objects if on is not None}))
-        raise ModelError(
-            f"{event}, but no property covers that object; "
-            + (
-                f"write on=... with one of {names}"
-                if names
-                else "leave out on=..., or give the property a parameter"
-            )
-        )

@@ -10,12 +10,12 @@ from collections.abc import Iterator, Sequence
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.run import Disabled, Loop
-from dscheck.checker.notation.values import order
-from dscheck.checker.rules.monitors.properties import check_event_is_monitored
+from dscheck.checker.notation.values import format_value, key, order
 from dscheck.checker.rules.runs.slot_run import SlotRun
 from dscheck.checker.rules.slot import Observe, State
-from dscheck.common.errors import ControlFlow
+from dscheck.common.errors import ControlFlow, ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
@@ -128,3 +128,19 @@ def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     # The messages of later states have added slots, which the earlier states lack.
     padded = (tuple(slots.apply(state, [], [])) for state in states)
     return [list(state) for state in dict.fromkeys(padded)]
+
+
+def check_event_is_monitored(model: Model, event: Event) -> None:
+    """Reject an event on an object that none of the model's monitored properties covers."""
+    declared = [method for kind in MONITORED for method in model.declared(kind)]
+    objects = [args[0] if args else None for method in declared for args in model.instances_of(method)]
+    if declared and key(event.on) not in map(key, objects):
+        names = ", ".join(sorted({format_value(on) for on in objects if on is not None}))
+        raise ModelError(
+            f"{event}, but no property covers that object; "
+            + (
+                f"write on=... with one of {names}"
+                if names
+                else "leave out on=..., or give the property a parameter"
+            )
+        )

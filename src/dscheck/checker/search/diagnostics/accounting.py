@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.properties import LIVENESS, PROPERTIES
+from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, PROPERTIES
 from dscheck.checker.notation.revisions import find_revision, list_missing_properties
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.notation.views import name_views
@@ -13,7 +13,6 @@ from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import STRONG, UNFAIR, WEAK, declared_fairness
 from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.omissions import FAILED_ADVISORY
-from dscheck.checker.search.temporal.liveness import NEED_FAIRNESS
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import join_with_and
 

@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.rules.instances import STEPS
-from dscheck.checker.traces.from_engine import build_trace
-from dscheck.checker.traces.trace import Trace
 from dscheck.common.report.tree import Block, Preformatted, Row, Section, Table
 from dscheck.common.text import Line
 
@@ -18,6 +16,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.symbolic.report import SymbolicReport
+    from dscheck.checker.traces.trace import Trace
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,6 +115,8 @@ def measure_coverage(
     actions = (ActionCoverage(name, enabled[name] if search else None, taken[name]) for name in taken)
     if search is None:
         return Coverage(tuple(actions), {}, {})
+    from dscheck.checker.traces.from_engine import build_trace
+
     nearest = {
         goal.name: build_trace(system, search.path(goal.state)) for goal in goals if goal.state is not None
     }

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterator, Sequence
-from difflib import get_close_matches
 from inspect import isfunction
 from typing import Final
 
@@ -73,6 +72,8 @@ def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
 
 
 def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:
+    from difflib import get_close_matches
+
     if similar := get_close_matches(method.node.name, sorted(inherited), n=1, cutoff=0.8):
         return f"should it override `{similar[0]}`?"
     is_quantified = all(parameter.annotation for parameter in method.node.args.args[1:])

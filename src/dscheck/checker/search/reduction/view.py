@@ -34,12 +34,12 @@ _MAX_LISTED_VARIABLES: Final = 3
 
 
 def resolve_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:
-    """Return the request with an engine that applies the model's view, if it has one.
+    """Return the request with an engine that applies the model's view.
 
     Raises:
         DscheckError: an option cannot be used with a view.
     """
-    if not model.declared(VIEW) or request.walks is not None:
+    if request.walks is not None:
         return request
     options = {
         "--engine symbolic": request.engine == "symbolic",

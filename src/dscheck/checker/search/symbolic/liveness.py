@@ -8,12 +8,11 @@ from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Aborted
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS
 from dscheck.checker.rules.instances import GOAL, TRIGGER, UNFAIR, WEAK
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.symbolic.paths import find_path, reexecute
 from dscheck.checker.search.temporal.liveness import (
-    NEED_FAIRNESS,
     BoundEvidence,
     LivenessResult,
     find_untested,

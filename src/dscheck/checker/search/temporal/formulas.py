@@ -15,7 +15,6 @@ from dscheck.checker.search.temporal.automata import (
     number_propositions,
     translate_negation,
 )
-from dscheck.checker.traces.formulas import find_condition_trees, find_matching_trees
 from dscheck.common.errors import DscheckError, ModelError
 
 if TYPE_CHECKING:
@@ -115,6 +114,8 @@ def _drop_conclusions(formula: Formula) -> Formula:
 def build_question(system: System, tree: int, *, bounded: bool) -> FormulaQuestion:
     """Return the question for an instance. The search must have finished, so that all steps are known."""
     propositions, violations, witnesses = _translate(system.instances[tree], bounded=bounded)
+    from dscheck.checker.traces.formulas import find_condition_trees, find_matching_trees
+
     predicates = [(propositions[atom], own) for atom, own in find_condition_trees(system, tree).items()]
     tests: dict[str, list[int]] = {}
     for atom, proposition in propositions.items():

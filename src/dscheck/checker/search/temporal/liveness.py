@@ -8,20 +8,17 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
+from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.slot import is_same_state, state_at
-from dscheck.checker.search.reduction.view import confirm_path
 from dscheck.checker.search.temporal.formulas import (
     FormulaEvidence,
     build_question,
     find_untested_formulas,
     find_vacuous_formulas,
 )
-from dscheck.checker.traces.from_engine import build_trace
-from dscheck.checker.traces.liveness import explain_liveness
 
 if TYPE_CHECKING:
     from dscheck._engine import LivenessReport, Search
@@ -29,10 +26,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
-
-
-NEED_FAIRNESS: Final = tuple(kind for kind in LIVENESS if kind != "recoverable")
-"""The kinds of properties that quantify over fair runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,11 +107,17 @@ def check_liveness(
     if report.cycle is not None:
         path, loop = [*path, *report.cycle], len(path) - 1
     if system.model.declared(VIEW):
+        from dscheck.checker.search.reduction.view import confirm_path
+
         if (confirmed := confirm_path(system, trees[report.holding_count], path, loop)) is None:
             return LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
         path, loop = confirmed
         rests_on_view = loop is None or not is_same_state(state_at(path, loop), state_at(path, -1))
+    from dscheck.checker.traces.from_engine import build_trace
+
     trace = replace(build_trace(system, path), loop=loop)
+    from dscheck.checker.traces.liveness import explain_liveness
+
     return LivenessResult(
         "violation",
         (),
