@@ -333,7 +333,7 @@ class Exploration:
         audited: _Audit,
         liveness: LivenessResult | None,
     ) -> Result:
-        system, request, seconds = self._system, self._request, self._budget.elapsed()
+        system, request = self._system, self._request
         store = self._search if isinstance(report, Report) else report
         assert store is not None
         goals = collect_goals(system, store, report, request.properties)
@@ -383,7 +383,7 @@ class Exploration:
             profile=self._costs,
             audited=audited.footprints,
             audit_is_complete=audited.is_complete,
-            seconds=seconds + (report.previous_seconds if isinstance(report, Report) else 0.0),
+            seconds=report.previous_seconds if isinstance(report, Report) else 0.0,
             checkpoint=self._checkpoint_folder,
             checkpoint_error=(isinstance(report, Report) and report.journal_error) or "",
             store_bytes=report.bytes,
@@ -394,6 +394,7 @@ class Exploration:
             graph=self._build_graph(report),
             mistakes=(*self._identity_warnings, *self._find_mistakes(report)) if finding is None else (),
         )
+        result = replace(result, seconds=result.seconds + self._budget.elapsed())
         return _add_verdict(system, result, self._view_doubt)
 
     def _build_graph(self, report: Report | SymbolicReport) -> StateGraph | None:
