@@ -92,3 +92,12 @@ def test_files_beside_a_model_do_not_hide_modules_that_are_imported_later(tmp_pa
     done = subprocess.run(run, capture_output=True, text=True, cwd=tmp_path, timeout=120)
     assert done.returncode == 1, done.stderr
     assert "Queue violates is_empty" in (tmp_path / "page.html").read_text("utf-8")
+
+
+@pytest.mark.slow
+def test_benchmark_measures_the_smallest_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.syspath_prepend(Path(__file__).parents[2])
+    from benchmarks.startup import format_table, measure_round
+
+    *_, last = format_table([measure_round()])
+    assert last.startswith("| `dscheck explore two_phase_commit` |")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-import pkgutil
+import os
 import re
 import sys
 from functools import cache
@@ -32,11 +32,15 @@ class UnknownModel(DscheckError):  # noqa: N818 - a public name
 def topics() -> dict[str, list[str]]:
     """Return the model names of each topic, without importing the models."""
     root = Path(__file__).parent.parent / "models"
-    return {topic: _list_public_modules(root / topic) for topic in _list_public_modules(root)}
+    return {
+        topic: [file.removesuffix(".py") for file in _list_public(root / topic) if file.endswith(".py")]
+        for topic in _list_public(root)
+        if (root / topic / "__init__.py").exists()
+    }
 
 
-def _list_public_modules(folder: Path) -> list[str]:
-    return [entry.name for entry in pkgutil.iter_modules([str(folder)]) if not entry.name.startswith("_")]
+def _list_public(folder: Path) -> list[str]:
+    return sorted(name for name in os.listdir(folder) if not name.startswith(("_", ".")))
 
 
 def names() -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.formula_building import build_formula, evaluate_condition
 from dscheck.checker.notation.formulas import Condition, Formula
@@ -102,8 +102,7 @@ class Instance:
         return " ".join([f"{self.name}{call}", *map(repr, from_network)])
 
 
-@dataclass(frozen=True)
-class Occurrence:
+class Occurrence(NamedTuple):
     """One step of a trace, or one evaluation of a predicate."""
 
     instance: Instance

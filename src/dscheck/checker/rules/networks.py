@@ -13,7 +13,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation.introspection import ComparedByIdentity
 from dscheck.checker.notation.messages import format_route
@@ -43,8 +43,7 @@ class Channel:
         return format_route(self.src, self.dst)
 
 
-@dataclass(frozen=True)
-class Delivery:
+class Delivery(NamedTuple):
     """The message that a step consumes: a fixed one, or the head of a channel if it is for one handler."""
 
     identity: Hashable

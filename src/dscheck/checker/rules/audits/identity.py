@@ -12,9 +12,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import islice, pairwise
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.introspection import is_rebuilt, rebuild
 from dscheck.checker.notation.run import Disabled, Place, running
@@ -77,8 +76,7 @@ class ObjectRun(TrackedRun):
             return detach(function())
 
 
-@dataclass(frozen=True)
-class _Visit:
+class _Visit(NamedTuple):
     """A state with the objects that Python has in it after some steps."""
 
     state: list[int]

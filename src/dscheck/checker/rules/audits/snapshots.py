@@ -5,18 +5,16 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import partial
 from operator import length_hint
 from random import Random
 from types import CellType, GeneratorType
-from typing import Any
+from typing import Any, NamedTuple
 
 from dscheck.checker.notation.introspection import inspect_type
 
 
-@dataclass(frozen=True)
-class Mutable:
+class Mutable(NamedTuple):
     """An object that a run might change."""
 
     name: str

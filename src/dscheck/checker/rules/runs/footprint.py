@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
@@ -18,8 +17,7 @@ FIRST_ERROR = -2
 NO_EFFECTS: Effects = ([], [])
 
 
-@dataclass(frozen=True)
-class Footprint:
+class Footprint(NamedTuple):
     """A run's observations and choices, and its outcome."""
 
     path: Path

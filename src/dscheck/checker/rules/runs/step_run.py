@@ -10,11 +10,10 @@ from __future__ import annotations
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
-from dataclasses import dataclass, replace
 from enum import Enum
 from inspect import isroutine
 from types import CodeType, FunctionType, GeneratorType, MethodType, ModuleType
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn
 
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.introspection import ComparedByIdentity
@@ -46,8 +45,7 @@ class OtherStateNeeded(ControlFlow):
     """The run needs a new observation of the state that it has no access to."""
 
 
-@dataclass(frozen=True)
-class StepObservations:
+class StepObservations(NamedTuple):
     """The observations of the states before and after a step so far, and which state is read next."""
 
     before: ObservationResults = ()
@@ -57,8 +55,8 @@ class StepObservations:
     def extend(self, path: Sequence[tuple[int, int]]) -> StepObservations:
         """Add observations of the current state, and switch to the other state."""
         if self.is_after:
-            return replace(self, after=(*self.after, *path), is_after=False)
-        return replace(self, before=(*self.before, *path), is_after=True)
+            return self._replace(after=(*self.after, *path), is_after=False)
+        return self._replace(before=(*self.before, *path), is_after=True)
 
 
 class _EarlierRun(ReadOnlyRun):

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Search
@@ -43,8 +42,7 @@ class Subject(NamedTuple):
     annotation: str
 
 
-@dataclass(frozen=True)
-class _Misfit:
+class _Misfit(NamedTuple):
     """A value of one slot that an annotation excludes."""
 
     subject: Subject
