@@ -292,8 +292,25 @@ class Ledger(Model):
         return all(a is b or a.payment != b.payment for a in self.entries for b in self.entries)
 
 
+class LateGuard(Model):
+    """Only the last guard depends on the argument."""
+
+    n: int = var(0)
+
+    @action
+    def add(self, is_wanted: bool) -> None:
+        require(self.n >= 0)
+        require(self.n < 3)
+        require(is_wanted)
+        self.n += 1
+
+    @always
+    def is_small(self) -> bool:
+        return self.n <= 3
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [Lock, Ring, Checked, Bounded, Fragile, Store, Ledger])
+@pytest.mark.parametrize("model", [Lock, Ring, Checked, Bounded, Fragile, Store, Ledger, LateGuard])
 def test_direct_runs_give_the_same_results(model: type[Model]) -> None:
     def check_all(direct: str) -> list[dict[str, Any] | None]:
         states = 5 * explore(model).states

@@ -31,6 +31,9 @@ def wrapping_steps(wrapper: StepWrapper) -> Iterator[None]:
 
 
 def wrap_step(model: Model, step: Step) -> Step:
-    """Return the function to call for a direct run of a model's step."""
+    """Return the function to call for a direct run of a model's step.
+
+    If that is not `step` itself, tracebacks start in the wrapper's frame, and not in the action's.
+    """
     wrapper = _wrapper.get()
     return step if wrapper is None else wrapper(model, step)
