@@ -37,12 +37,12 @@ class StateGraph:
             )
         import networkx as nx
 
+        from dscheck.checker.traces.from_engine import count_messages, format_variables
+
         graph: nx.MultiDiGraph[int] = nx.MultiDiGraph()
         indices = sorted({*range(self._states + len(self._merged))}.difference(self._merged))
         for index in indices:
             state = self.search.state(index)
-            from dscheck.checker.traces.from_engine import count_messages, format_variables
-
             graph.add_node(
                 index,
                 variables=format_variables(self.system, state),

@@ -114,10 +114,9 @@ def check_liveness(
         path, loop = confirmed
         rests_on_view = loop is None or not is_same_state(state_at(path, loop), state_at(path, -1))
     from dscheck.checker.traces.from_engine import build_trace
-
-    trace = replace(build_trace(system, path), loop=loop)
     from dscheck.checker.traces.liveness import explain_liveness
 
+    trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult(
         "violation",
         (),
