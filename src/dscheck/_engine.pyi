@@ -172,7 +172,11 @@ class SlotCodec:
     """Converts between the slot values of a state and the Python objects that direct runs use."""
 
     def __new__(
-        cls, rules: Rules, numbers: list[int], describe: Callable[[type], tuple[str, list[str]]]
+        cls,
+        rules: Rules,
+        numbers: list[int],
+        describe: Callable[[type], tuple[str, list[str]]],
+        key: Callable[[Any], object],
     ) -> Self:
         """`numbers` is an empty list, in which the codec keeps the current state.
 
@@ -183,14 +187,19 @@ class SlotCodec:
         self,
         place: object,
         values: list[Any],
-        load: Callable[[Any], None],
-        intern: Callable[[Any, bool], int],
+        target: tuple[dict[Any, Any], Any] | list[Any] | Callable[[Any], None],
+        is_sequence: bool,
+        intern: Callable[[Any, bool, tuple[Any, ...] | None], int],
     ) -> None:
-        """Add the next slot. `intern(value, is_valid)` returns the number of a value that may be new."""
+        """Add the next slot. Its values are loaded into a dict's entry, a list (their `items`) or a function.
+
+        With `is_sequence`, a written value is converted to a tuple. `intern(value, is_valid, item_keys)`
+        returns the number of a value that may be new; a valid tuple comes with the `key` of each item.
+        """
     def skip_slot(self) -> None:
         """Add a next slot that has no Python object."""
     def load(self, changes: list[tuple[int, int]], /) -> None:
-        """Set each (slot, number), and pass the value to the slot's `load`."""
+        """Set each (slot, number), and load the value into the slot's `target`."""
     def take_outcome(
         self, written: dict[Any, Any], effects: tuple[list[tuple[int, int]], list[int]] | None = None, /
     ) -> int | None:

@@ -73,7 +73,7 @@ def test_every_kind_of_write_is_logged() -> None:
         "p1.seen has 8": False,
         "p1.log": (1, 2),
         "p2.log": (1,),
-        "p1.queue": (5,),
+        "p1.queue": deque([5]),
         "p1.clock[p2]": 16,
         "p2.acks": 3,
     }

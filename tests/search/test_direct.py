@@ -201,6 +201,93 @@ def test_views_are_not_applied_to_all_values_of_direct_runs(monkeypatch: pytest.
     assert list_direct(result) == {"swap", "ace_on_top"}  # its five results would otherwise cover all states
 
 
+def test_items_that_are_equal_in_python_stay_distinct_states() -> None:
+    class Holder(Model):
+        items: list[object] = var([])
+        moved: tuple[object, ...] = var(())
+
+        @action
+        def hold(self) -> None:
+            require(not self.items and not self.moved)
+            self.items.append(choose(list_similar_values() + list_similar_values()))
+
+        @action
+        def move(self) -> None:
+            require(self.items)
+            self.moved = (self.items.pop(),)
+
+    distinct = len(list_similar_values())
+    assert explore(Holder(), direct="on").levels == (1, distinct, distinct)
+
+
+def guard_on_the_first(self: Any, a: bool, b: bool) -> None:
+    require(a)
+    self.value = a, b
+
+
+def guard_in_a_closure(self: Any, a: bool, b: bool) -> None:
+    require(all(b for _ in range(1)))
+    self.value = a, b
+
+
+def guard_in_a_loop(self: Any, a: bool, b: bool) -> None:
+    is_enabled = True
+    for _ in range(2):
+        require(is_enabled)
+        is_enabled = b
+    self.value = a, b
+
+
+def guard_after_a_handler(self: Any, a: bool, b: bool) -> None:
+    try:
+        is_enabled = bool(int("no number"))
+    except ValueError:
+        is_enabled = b
+    require(is_enabled)
+    self.value = a, b
+
+
+def guard_on_locals(self: Any, a: bool, b: bool) -> None:
+    require(locals()["b"])
+    self.value = a, b
+
+
+def guard_after_a_choice(self: Any, a: bool, b: bool) -> None:
+    require(choose((False, True)))
+    require(b)
+    self.value = a, b
+
+
+@pytest.mark.parametrize(
+    "step",
+    [guard_on_the_first, guard_in_a_closure, guard_in_a_loop, guard_after_a_handler, guard_on_locals, guard_after_a_choice],
+)
+def test_a_failed_guard_disables_only_instances_that_would_fail_it(step: Callable[..., None]) -> None:
+    model = type("Guarded", (Model,), {"value": var(None), step.__name__: action(step)})
+    assert explore(model(), direct="on").levels == (1, 2)
+
+
+def test_a_guard_fails_once_for_all_arguments_that_it_does_not_use(capsys: pytest.CaptureFixture[str]) -> None:
+    class Full(Pool):
+        def accept(self, w: Worker) -> None:
+            print("run")
+            require(self.total() < 0)
+            w.jobs += 1
+
+    explore(Full(), direct="on", audit="none")
+    assert capsys.readouterr().out.split() == ["run"]
+
+
+def test_footprints_that_cover_little_are_learned_more_slowly(monkeypatch: pytest.MonkeyPatch) -> None:
+    def count_tracked_runs() -> int:
+        return sum(cost.tracked_runs for cost in explore(Pool(limit=12)).profile)
+
+    monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
+    slowed = count_tracked_runs()
+    monkeypatch.setattr(policy, "_SLOWDOWN", 1)
+    assert slowed < count_tracked_runs()
+
+
 class Note(Message):
     hops: int
 

@@ -4,19 +4,51 @@ use std::sync::{Arc, RwLock};
 
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyList};
-use pyo3::{PyTraverseError, PyVisit};
+use pyo3::types::{PyDict, PyList, PySequence, PyTuple};
+use pyo3::{PyTraverseError, PyVisit, intern};
 
 use super::rules::Rules;
-use super::value_keys::ValueKeys;
+use super::value_keys::{ItemNumbers, ValueKeys};
 use crate::model::rules::{Outcome, RuleSet};
 use crate::util::hashing::FastMap;
+
+/// Where a slot's value is loaded.
+enum Target {
+    /// A dict and a key.
+    Entry(Py<PyDict>, Py<PyAny>),
+    /// A list, which gets the `items` of the value.
+    List(Py<PyList>),
+    Function(Py<PyAny>),
+}
+
+impl Target {
+    fn new(target: Bound<PyAny>) -> PyResult<Target> {
+        if target.is_callable() {
+            Ok(Target::Function(target.unbind()))
+        } else if let Ok(list) = target.cast::<PyList>() {
+            Ok(Target::List(list.clone().unbind()))
+        } else {
+            let (dict, key) = target.extract()?;
+            Ok(Target::Entry(dict, key))
+        }
+    }
+
+    fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {
+        match self {
+            Target::Entry(dict, key) => visit.call(dict).and_then(|()| visit.call(key)),
+            Target::List(list) => visit.call(list),
+            Target::Function(function) => visit.call(function),
+        }
+    }
+}
 
 /// The Python side of one slot.
 struct Variable {
     place: Py<PyAny>,
     values: Py<PyList>,
-    load: Py<PyAny>,
+    target: Target,
+    /// Whether it is a list or deque. What a run writes to it is converted to a tuple.
+    is_sequence: bool,
     intern: Py<PyAny>,
     /// The numbers of values by their keys. `values` keeps alive whatever the keys refer to.
     numbers: FastMap<Box<[u8]>, u32>,
@@ -24,16 +56,40 @@ struct Variable {
 
 impl Variable {
     fn load(&self, py: Python<'_>, number: u32) -> PyResult<()> {
-        self.load.call1(py, (self.values.bind(py).get_item(number as usize)?,)).map(drop)
+        let value = self.values.bind(py).get_item(number as usize)?;
+        match &self.target {
+            Target::Entry(dict, key) => dict.bind(py).set_item(key, value),
+            Target::List(list) => {
+                list.bind(py).set_slice(0, usize::MAX, &value.getattr(intern!(py, "items"))?)
+            }
+            Target::Function(function) => function.call1(py, (value,)).map(drop),
+        }
     }
 
-    fn number(&mut self, value: &Bound<PyAny>, keys: &mut ValueKeys, key: &mut Vec<u8>) -> PyResult<u32> {
+    fn number(
+        &mut self,
+        mut value: Bound<PyAny>,
+        keys: &mut ValueKeys,
+        items: &mut ItemNumbers,
+        key: &mut Vec<u8>,
+    ) -> PyResult<u32> {
+        if self.is_sequence {
+            value = value.cast::<PySequence>()?.to_tuple()?.into_any();
+        }
         key.clear();
-        let has_key = keys.append(value, key, 0)?;
+        let tuple = value.cast_exact::<PyTuple>().ok();
+        let has_key = match tuple {
+            Some(tuple) => items.append(tuple, keys, key)?,
+            None => keys.append(&value, key, 0)?,
+        };
         if let Some(&number) = self.numbers.get(key.as_slice()).filter(|_| has_key) {
             return Ok(number);
         }
-        let number = self.intern.bind(value.py()).call1((value, has_key))?.extract()?;
+        let item_keys = match tuple {
+            Some(tuple) if has_key => Some(items.store(tuple, key)?),
+            _ => None,
+        };
+        let number = self.intern.bind(value.py()).call1((&value, has_key, item_keys))?.extract()?;
         if has_key {
             self.numbers.insert(key.as_slice().into(), number);
         }
@@ -52,6 +108,7 @@ pub struct SlotCodec {
     /// By the address of the place.
     slots: FastMap<usize, usize>,
     keys: ValueKeys,
+    items: ItemNumbers,
     key_buffer: Vec<u8>,
 }
 
@@ -66,7 +123,7 @@ impl SlotCodec {
 #[pymethods]
 impl SlotCodec {
     #[new]
-    fn new(rules: &Rules, numbers: Py<PyList>, describe: Py<PyAny>) -> SlotCodec {
+    fn new(rules: &Rules, numbers: Py<PyList>, describe: Py<PyAny>, key: Bound<PyAny>) -> SlotCodec {
         SlotCodec {
             rules: Arc::clone(&rules.shared),
             state: Vec::new(),
@@ -74,6 +131,7 @@ impl SlotCodec {
             variables: Vec::new(),
             slots: FastMap::default(),
             keys: ValueKeys::new(describe),
+            items: ItemNumbers::new(key),
             key_buffer: Vec::new(),
         }
     }
@@ -83,11 +141,13 @@ impl SlotCodec {
         py: Python<'_>,
         place: Py<PyAny>,
         values: Py<PyList>,
-        load: Py<PyAny>,
+        target: Bound<PyAny>,
+        is_sequence: bool,
         intern: Py<PyAny>,
     ) -> PyResult<()> {
+        let (target, numbers) = (Target::new(target)?, FastMap::default());
         self.slots.insert(place.as_ptr() as usize, self.state.len());
-        self.push(py, Some(Variable { place, values, load, intern, numbers: FastMap::default() }))
+        self.push(py, Some(Variable { place, values, target, is_sequence, intern, numbers }))
     }
 
     fn skip_slot(&mut self, py: Python<'_>) -> PyResult<()> {
@@ -121,7 +181,7 @@ impl SlotCodec {
         let (mut writes, operators) = effects.unwrap_or_default();
         for (slot, value) in entries {
             let variable = self.variables[slot].as_mut().expect("a slot with a place has a variable");
-            let number = variable.number(&value, &mut self.keys, &mut self.key_buffer)?;
+            let number = variable.number(value, &mut self.keys, &mut self.items, &mut self.key_buffer)?;
             if number != self.state[slot] {
                 writes.push((slot as u32, number));
             }
@@ -136,10 +196,11 @@ impl SlotCodec {
     fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
         for variable in self.variables.iter().flatten() {
             visit.call(&variable.values)?;
-            [&variable.place, &variable.load, &variable.intern]
-                .into_iter()
-                .try_for_each(|it| visit.call(it))?;
+            visit.call(&variable.place)?;
+            visit.call(&variable.intern)?;
+            variable.target.traverse(&visit)?;
         }
+        self.items.traverse(&visit)?;
         self.keys.traverse(&visit)
     }
 

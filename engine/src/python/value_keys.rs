@@ -4,11 +4,11 @@
 //! as keys of a cache in front of Python's own, much slower, comparison.
 
 use pyo3::prelude::*;
-use pyo3::types::{PyBool, PyDict, PyFloat, PyFrozenSet, PyInt, PyString, PyTuple};
+use pyo3::types::{PyBool, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PyString, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
 
 use crate::util::hashing::FastMap;
-use crate::util::varint::write_varint;
+use crate::util::varint::{read_varint, write_varint};
 
 /// Python checks deeper values.
 const MAX_DEPTH: u32 = 20;
@@ -35,6 +35,7 @@ enum Tag {
     Tuple,
     Set,
     Instance,
+    Items,
 }
 
 pub struct ValueKeys {
@@ -120,9 +121,13 @@ impl ValueKeys {
             Shape::Tuple => return self.append_tuple(value.cast()?, key, depth),
             Shape::Dict(caches) => {
                 let attributes = value.getattr(intern!(py, "__dict__"))?.cast_into::<PyDict>()?;
-                let content =
-                    attributes.iter().filter(|(name, _)| !caches.iter().any(|cache| name.is(cache)));
-                content.flat_map(|(name, part)| [name, part]).collect()
+                let mut parts = Vec::with_capacity(2 * attributes.len());
+                for (name, part) in attributes {
+                    if !caches.iter().any(|cache| name.is(cache)) {
+                        parts.extend([name, part]);
+                    }
+                }
+                parts
             }
             Shape::Slots(names) => {
                 names.iter().map(|name| value.getattr(name)).collect::<PyResult<Vec<_>>>()?
@@ -148,6 +153,84 @@ impl ValueKeys {
         };
         self.classes.insert(class.as_ptr() as usize, (self.classes.len() as u64, shape, class.unbind()));
         Ok(())
+    }
+}
+
+/// Numbers for the items of tuples. A step mostly rearranges the items of stored tuples, and those are
+/// recognized by their addresses, without reading their content.
+pub struct ItemNumbers {
+    /// Python's own function for the key of a value.
+    python_key: Py<PyAny>,
+    /// By number, an item and its Python key. The item keeps alive whatever its entry in `by_key` refers to.
+    items: Vec<[Py<PyAny>; 2]>,
+    by_key: FastMap<Box<[u8]>, u32>,
+    /// The items of the tuples in `stored`.
+    by_address: FastMap<usize, u32>,
+    stored: Py<PyList>,
+}
+
+impl ItemNumbers {
+    pub fn new(python_key: Bound<PyAny>) -> ItemNumbers {
+        ItemNumbers {
+            stored: PyList::empty(python_key.py()).unbind(),
+            python_key: python_key.unbind(),
+            items: Vec::new(),
+            by_key: FastMap::default(),
+            by_address: FastMap::default(),
+        }
+    }
+
+    pub fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {
+        visit.call(&self.stored)?;
+        self.items.iter().flatten().try_for_each(|object| visit.call(object))
+    }
+
+    /// Like `ValueKeys::append`, but the key consists of the numbers of the items.
+    pub fn append(
+        &mut self,
+        tuple: &Bound<PyTuple>,
+        keys: &mut ValueKeys,
+        key: &mut Vec<u8>,
+    ) -> PyResult<bool> {
+        key.push(Tag::Items as u8);
+        for item in tuple.iter_borrowed() {
+            let number = if let Some(&number) = self.by_address.get(&(item.as_ptr() as usize)) {
+                number
+            } else {
+                let length = key.len();
+                if !keys.append(&item, key, 1)? {
+                    return Ok(false);
+                }
+                let number = self.number(&item, &key[length..])?;
+                key.truncate(length);
+                number
+            };
+            write_varint(key, u64::from(number));
+        }
+        Ok(true)
+    }
+
+    fn number(&mut self, item: &Bound<PyAny>, key: &[u8]) -> PyResult<u32> {
+        if let Some(&number) = self.by_key.get(key) {
+            return Ok(number);
+        }
+        let number = self.items.len() as u32;
+        self.items.push([item.clone().unbind(), self.python_key.call1(item.py(), (item,))?]);
+        self.by_key.insert(key.into(), number);
+        Ok(number)
+    }
+
+    /// Keeps a tuple whose `key` comes from `append`. Returns the Python keys of its items.
+    pub fn store<'py>(&mut self, tuple: &Bound<'py, PyTuple>, key: &[u8]) -> PyResult<Bound<'py, PyTuple>> {
+        self.stored.bind(tuple.py()).append(tuple)?;
+        let mut position = 1; // after the tag
+        let python_keys = tuple.iter_borrowed().map(|item| {
+            let number = read_varint(key, &mut position) as u32;
+            self.by_address.insert(item.as_ptr() as usize, number);
+            let [_, python_key] = &self.items[number as usize];
+            python_key
+        });
+        PyTuple::new(tuple.py(), python_keys)
     }
 }
 

@@ -3,6 +3,7 @@
 //! A result is valid for its state only, so the table is keyed by whole states. Keys do not depend on a
 //! layout. The table is kept for the whole search, because traces and liveness checking expand states again.
 
+use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -103,11 +104,13 @@ impl DirectTable {
 
     /// Adds results of trees that have none in this state yet.
     pub fn add(&mut self, state: &StateKey, results: &[DirectResult]) {
-        let mut bytes = Vec::new();
-        if let Some(earlier) = self.results.remove(state) {
-            bytes.extend_from_slice(&earlier);
-            if Arc::strong_count(&earlier) == 2 {
-                self.shared.remove(&earlier); // no other state has these results
+        let mut bytes = Vec::with_capacity(128);
+        let entry = self.results.entry(state.clone());
+        if let Entry::Occupied(known) = &entry {
+            let earlier = known.get();
+            bytes.extend_from_slice(earlier);
+            if Arc::strong_count(earlier) == 2 {
+                self.shared.remove(earlier); // no other state has these results
             }
         }
         results.iter().for_each(|result| encode(result, &mut bytes));
@@ -116,7 +119,7 @@ impl DirectTable {
             self.shared.insert(Arc::clone(&encoded));
             encoded
         });
-        self.results.insert(state.clone(), encoded);
+        entry.insert_entry(encoded);
     }
 
     pub fn load(&self, state: StateKey) -> StateResults {

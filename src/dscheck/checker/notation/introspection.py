@@ -49,6 +49,9 @@ class NodeCopy:
     def __eq__(self, other: object) -> bool:
         return self._original is (other._original if isinstance(other, NodeCopy) else other)
 
+    def __ne__(self, other: object) -> bool:
+        return not self.__eq__(other)
+
     def __hash__(self) -> int:
         return hash(self._original)
 

@@ -152,6 +152,9 @@ class Node(Ranked, VariableOwner):
     def __eq__(self, other: object) -> bool:
         return self is other
 
+    def __ne__(self, other: object) -> bool:
+        return self is not other  # faster than the default, which calls `__eq__`
+
     def __lt__(self, other: Node) -> bool:
         return self._rank < other._rank
 

@@ -6,7 +6,10 @@ choices. Every run must create the same nodes, and its assignments are one initi
 
 from __future__ import annotations
 
+import itertools
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation import values
@@ -38,6 +41,8 @@ def set_up(model: Model) -> None:
     layout = Layout(model, tuple(draft.nodes), draft.domains)
     starts: dict[Hashable, InitialState] = {}
     shared: dict[str, Any] = {}
+    change_numbers: defaultdict[Hashable, int] = defaultdict(itertools.count().__next__)  # to save memory
+    default_key = cache(lambda place: values.key(layout.default(place)))
     for run in _enumerate_runs(model, original_attributes, created, layout):
         run.check_same("nodes", list(layout.nodes), run.nodes)
         attributes = run.attributes(original_attributes)
@@ -45,9 +50,10 @@ def set_up(model: Model) -> None:
             for name in shared | attributes:
                 run.check_same(name, shared.get(name), attributes.get(name))
         shared = attributes
-        start = InitialState(run.changes(), tuple(run.sent))
-        changed = frozenset((place, values.key(value)) for place, value in start.values.items())
-        identity = (changed, values.key(start.sent))
+        keys = zip(run.written, map(values.key, run.written.values()), strict=True)
+        changed = {place: key for place, key in keys if key != default_key(place)}
+        start = InitialState({place: run.written[place] for place in changed}, tuple(run.sent))
+        identity = (frozenset(map(change_numbers.__getitem__, changed.items())), values.key(start.sent))
         if identity in starts:
             layout.repeated_starts.append(start)
         else:
@@ -94,7 +100,7 @@ class SetupRun(Run):
         self._script = script
         self._picks: list[int] = []
         self._option_counts: list[int] = []
-        self._written: dict[Place, Any] = {}
+        self.written: dict[Place, Any] = {}
         self.sent: list[Message] = []
 
     def next_script(self) -> list[int] | None:
@@ -104,14 +110,6 @@ class SetupRun(Run):
             if next_option < self._option_counts[position]:
                 return [*self._picks[:position], next_option]
         return None
-
-    def changes(self) -> dict[Place, Any]:
-        """Return the values that differ from the declared initial values."""
-        return {
-            place: value
-            for place, value in self._written.items()
-            if values.key(value) != values.key(self.layout.default(place))
-        }
 
     def attributes(self, original_attributes: dict[str, Any]) -> dict[str, Any]:
         """Return the ordinary attributes that this run set on the model and its nodes."""
@@ -166,6 +164,8 @@ class SetupRun(Run):
         if not isinstance(members, Iterable):
             raise ModelError(f"domain({name}, {members!r}): pass all of its values, such as range(3)")
         listed = tuple(values.in_order(members))
+        if not isinstance(self.layout, DraftLayout) and listed == self.layout.domains.get(kind):
+            return  # the draft run has checked it
         values.check_value(listed, f"domain({name}, ...)")
         declared = tuple({values.key(member): member for member in listed}.values())
         self.check_same(f"the domain {name}", self.layout.domains.get(kind, declared), declared)
@@ -174,10 +174,10 @@ class SetupRun(Run):
     # -- the Run interface
 
     def read(self, place: Place) -> Any:
-        return self._written[place] if place in self._written else self.layout.default(place)
+        return self.written[place] if place in self.written else self.layout.default(place)
 
     def write(self, place: Place, value: Hashable) -> None:
-        self._written[place] = value
+        self.written[place] = value
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
         return function(self.read(place))

@@ -23,9 +23,7 @@ from dscheck.checker.plain.identity import is_identical
 from dscheck.common.errors import ControlFlow
 
 Written = dict[Place, Any]
-"""The new value of each place that a run has written; that of a list is a tuple."""
-Deferred = dict[Hashable, Callable[[], None]]
-"""The functions that complete `Written` when the method has returned, each under a name."""
+"""The new value of each place that a run has written; for a list, a sequence that is valid until a load."""
 Held = tuple[Any, Any]
 """The result of `hold(value)`, which prepares the assignment of a whole container to a variable.
 
@@ -164,18 +162,19 @@ class PlainSequence(TrackedSequence):
 
     __slots__ = ("__bool__", "__contains__", "__getitem__", "__iter__", "__len__", "__reversed__")
 
-    def __init__(self, place: Place, written: Written, deferred: Deferred) -> None:
+    def __init__(self, place: Place, written: Written) -> None:
         super().__init__(place)
         self.content = self.builtin_class()
-        self._written, self._deferred, self.layout = written, deferred, place.owner.layout
+        self._written, self.layout = written, place.owner.layout
         reading = ("__contains__", "__getitem__", "__iter__", "__len__", "__reversed__", "count", "index")
         _forward(self, self.content, reading)
         self.__bool__ = partial(bool, self.content)  # type: ignore[method-assign]
 
     def load(self, items: Iterable[Any]) -> None:
         """Set the content, without logging it."""
-        self.content.clear()
-        self.content.extend(items)
+        if items is not self.content:
+            self.content.clear()
+            self.content.extend(items)
 
     def hold(self, value: Any) -> Held:
         if type(value) is self.builtin_class:
@@ -185,12 +184,9 @@ class PlainSequence(TrackedSequence):
 
     def log_content(self, items: Iterable[Any]) -> None:
         """Log the write that would make these the items."""
-        if getattr(items, "maxlen", None) is not None:
+        if type(items) is deque and items.maxlen is not None:
             raise Unsupported
         self._written[self._place] = tuple(items)
-
-    def _log_own_content(self) -> None:
-        self.log_content(self.content)
 
     def to_builtin(self) -> Any:
         return self.content.copy()
@@ -205,12 +201,20 @@ class PlainSequence(TrackedSequence):
         return getattr(self.content, name)(*arguments)
 
     def _mutate(self, name: str, *arguments: Any) -> Any:
-        self._deferred[self._place] = self._log_own_content
+        self._written[self._place] = self.content
         return getattr(self.content, name)(*arguments)
 
     def append(self, item: Any) -> None:
-        self._deferred[self._place] = self._log_own_content
+        self._written[self._place] = self.content
         self.content.append(item)
+
+    def remove(self, item: Any) -> None:
+        self._written[self._place] = self.content
+        self.content.remove(item)
+
+    def pop(self, *index: int) -> Any:
+        self._written[self._place] = self.content
+        return self.content.pop(*index)
 
 
 class PlainList(PlainSequence, TrackedList):

@@ -23,7 +23,7 @@ T = TypeVar("T")
 class PlainRun(Run):
     """Variables, choices and sent messages. A subclass adds the network's content and client operations.
 
-    After each method, call `state.finish` or `state.abandon` if `state.deferred` is not empty. That is also
+    After each method, call `state.finish` or `state.abandon` if `state.needs_finish` is set. That is also
     the case after a choice or a send; the caller clears `arities` and `sent`.
     """
 
@@ -98,13 +98,13 @@ class PlainRun(Run):
     def choose(self, options: Sequence[Any]) -> Any:
         if not options:
             raise Disabled
-        self.state.require_finish()
+        self.state.needs_finish = True
         position = len(self.arities)
         self.arities.append(len(options))
         return options[self.picks[position] if position < len(self.picks) else 0]
 
     def send(self, message: Message) -> None:
-        self.state.require_finish()
+        self.state.needs_finish = True
         self.sent.append(self._messages.setdefault(key(message), message))
 
     def _memoize_send(self, node: Node) -> Callable[[Node, Message], None]:
@@ -114,7 +114,7 @@ class PlainRun(Run):
         def send(to: Node, m: Message) -> None:
             original, addressed = known.get((to, m), (None, None))
             if addressed is not None and is_identical(original, m):
-                self.state.require_finish()
+                self.state.needs_finish = True
                 self.sent.append(addressed)
             else:
                 Node.send(node, to, m)

@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from itertools import repeat
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.run import Collection, Place
@@ -25,7 +25,6 @@ from dscheck.checker.notation.variables import (
     variables_of,
 )
 from dscheck.checker.plain.containers import (
-    Deferred,
     PlainDeque,
     PlainList,
     PlainSequence,
@@ -55,8 +54,8 @@ class PlainState:
 
     def __init__(self, *models: Model) -> None:
         self.written: Written = {}
-        self.deferred: Deferred = {}
-        """Not empty if the run needs `finish`."""
+        self.needs_finish = False
+        """Whether the run has an effect that `written` does not show yet."""
         self.attributes: dict[Any, dict[str, Any]] = {}
         """The instance dict of each model and node while the state is installed."""
         self.sets: dict[Collection, PlainSet] = {}
@@ -100,17 +99,19 @@ class PlainState:
         home, name = self.homes[place]
         return partial(home.__setitem__, name)
 
+    def find_target(self, place: Place) -> _Home | list[Any] | Setter:
+        """Return the dict entry or the list that the `loader` of a place sets, or else that loader."""
+        if type(sequence := self._sequences.get(place)) is PlainList:
+            return cast("list[Any]", sequence.content)
+        return self.homes.get(place) or self.loader(place)
+
     @property
     def bindings(self) -> Bindings:
         """The counters that this run has used."""
         if self._bindings is None:
             self._bindings = Bindings()
-            self.deferred[Bindings] = self._bindings.commit
+            self.needs_finish = True
         return self._bindings
-
-    def require_finish(self) -> None:
-        """Make `deferred` non-empty, because the run has an effect that `written` does not show."""
-        self.deferred[None] = _do_nothing
 
     def finish(self) -> None:
         """Complete `written` after a method has returned.
@@ -118,21 +119,15 @@ class PlainState:
         Raises:
             Unsupported: Two variables refer to one container.
         """
-        for complete in tuple(self.deferred.values()):
-            complete()
+        if self._bindings is not None:
+            self._bindings.commit()
         if self._assigned:
             self._log_assignments()
-        self._end_run()
+        self.abandon()
 
     def abandon(self) -> None:
         """End a run without completing `written`. It still lists every place that has to be reloaded."""
-        for name in self.deferred:
-            if type(name) is Place:
-                self.written.setdefault(name, None)
-        self._end_run()
-
-    def _end_run(self) -> None:
-        self.deferred.clear()
+        self.needs_finish = False
         if self._bindings is not None:
             self._bindings.restore()
             self._bindings = None
@@ -167,7 +162,7 @@ class PlainState:
         if isinstance(variable, SequenceVariable):
             is_deque = isinstance(variable.make_tracked(owner, key), TrackedDeque)
             cls = PlainDeque if is_deque else PlainList
-            self._sequences[place] = items = cls(place, written, self.deferred)
+            self._sequences[place] = items = cls(place, written)
             return self._add_container(items, home)
         self.homes[place] = home
         values, name = home
@@ -181,14 +176,14 @@ class PlainState:
     def _add_container(self, container: Any, home: _Home) -> Setter:
         values, name = home
         values[name], identity = container, id(container)
-        assigned, borrowed, deferred = self._assigned, self._borrowed, self.deferred
+        assigned, borrowed = self._assigned, self._borrowed
 
         def assign(value: Any) -> None:
             if value is values[name]:  # as in `s.votes |= ...`
                 return
             values[name], content = container.hold(value)
             assigned[identity] = container, content, values, name
-            deferred[None] = _do_nothing
+            self.needs_finish = True
             if type(content) in _BUILTINS:
                 borrowed.append((content, content.copy()))
 
@@ -218,10 +213,6 @@ class PlainState:
                 content.clear()
                 refill = content.update if type(content) in (set, dict) else content.extend
                 refill(before)
-
-
-def _do_nothing() -> None:
-    pass
 
 
 def _require_distinct(values: Iterable[Hashable]) -> None:

@@ -106,9 +106,9 @@ class Numbering:
         for value in values:
             self.number(value)
 
-    def number(self, value: Hashable) -> int:
-        """Return the number of a value, interning it if it is new."""
-        number = self._numbers.setdefault(key(value), len(self.values))
+    def number(self, value: Hashable, known_key: Hashable = None) -> int:
+        """Return the number of a value, interning it if it is new. The caller may supply its `key`."""
+        number = self._numbers.setdefault(known_key or key(value), len(self.values))
         if number == len(self.values):
             self.values.append(value)
         return number
@@ -172,7 +172,7 @@ class Slot:
         self.grow()
         return numbers
 
-    def number_directly(self, value: Hashable) -> int:
+    def number_directly(self, value: Hashable, value_key: Hashable) -> int:
         """Intern a value that a direct run has written; call `grow` afterwards.
 
         Direct runs can make a new value for each state. Applying every view to each would be slow, so
@@ -180,7 +180,8 @@ class Slot:
         """
         if self.view_limit is None and len(self.values) * len(self._views) > _MAX_VIEW_RESULTS:
             self.view_limit = len(self.values)
-        return self._numbering.number(value)
+        assert isinstance(self._numbering, Numbering), "direct runs write only variables"
+        return self._numbering.number(value, value_key)
 
     def grow(self) -> None:
         """Report new values to the engine and the views."""

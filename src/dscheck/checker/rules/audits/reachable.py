@@ -38,6 +38,7 @@ _SETTINGS = ("network", "breaks", "_is_anonymous")
 _GENERATED = ("_abc_impl", "_fields", "_field_defaults", "_make", "_replace", "_asdict")
 _DATA_MODULES = ("collections", "queue")
 """The modules of the standard library whose objects are data, unlike loggers, files and threads."""
+_FRAME_ACCESSORS = ("locals", "vars", "eval", "exec", "f_locals", "_getframe", "currentframe", "inspect")
 _STATE_ACCESSORS = ("up", "in_flight", "getattr", "attrgetter", "choose", "send", "reply", "broadcast")
 """Names that access the state, besides those of variables."""
 
@@ -74,6 +75,8 @@ class Reachable:
         """Whether a source of random numbers or a clock is among them."""
         self.may_compare_identity = False
         """Whether a function uses `is`, other than to test for None in a condition, or `id`."""
+        self.may_inspect_frames = False
+        """Whether a function may read local variables without naming them, as `locals` does."""
         self._owners = (model, *model.layout.nodes)
         classes = dict.fromkeys(base for owner in self._owners for base in type(owner).__mro__)
         self._modules = {cls.__module__ for cls in classes if cls not in (*Model.__mro__, *Node.__mro__)}
@@ -175,6 +178,7 @@ class Reachable:
         self.may_compare_identity |= not names.isdisjoint(("id", "is_", "is_not")) or any(
             _codes_with(code, "IS_OP")
         )
+        self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
         for method in sorted(names & self._setup_only.keys()):  # also used outside of setup
             yield from ((method, member) for member in self._setup_only[method])
         for alias in (function.__name__, name.rpartition(".")[2], _FREE_PREFIX + name):

@@ -88,6 +88,7 @@ class Surroundings:
             self._reachable = reachable = Reachable(model)
         self.may_be_nondeterministic = reachable.may_be_nondeterministic
         self.may_compare_identity = reachable.may_compare_identity
+        self.may_inspect_frames = reachable.may_inspect_frames
         self.cached: dict[int, str] = {}
         """The cached functions that might read a variable, by the id of their code."""
         self.before_reads: dict[CodeType, bool] = {}

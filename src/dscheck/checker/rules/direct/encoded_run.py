@@ -15,7 +15,7 @@ from dscheck.checker.notation.introspection import Ranked, inspect_type
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.sequences import Items
-from dscheck.checker.notation.values import check_value, is_valid_class
+from dscheck.checker.notation.values import check_value, is_valid_class, key
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.plain.run import PlainRun
 from dscheck.checker.rules.runs.step_run import detach
@@ -42,7 +42,7 @@ class EncodedState:
         """Outcomes go to `rules`; those of an abstract model belong to the rules of the concrete one."""
         self.numbers: list[int] = []
         """The current state."""
-        self.codec = SlotCodec(rules, self.numbers, _describe_class)
+        self.codec = SlotCodec(rules, self.numbers, _describe_class, key)
         self._encoding, self._plain = encoding, plain
         self._grown: set[Slot] = set()
         self.add_new_slots()
@@ -57,9 +57,10 @@ class EncodedState:
             if slot.place in monitors or encoding.network.has(slot.place):
                 self.codec.skip_slot()
             else:
-                load = self._plain.loader(slot.place)
-                load(slot.values[0])
-                self.codec.add_slot(slot.place, slot.values, load, partial(self._intern, slot))
+                self._plain.loader(slot.place)(slot.values[0])
+                target, is_sequence = self._plain.find_target(slot.place), type(slot.values[0]) is Items
+                intern = partial(self._intern, slot, is_sequence)
+                self.codec.add_slot(slot.place, slot.values, target, is_sequence, intern)
 
     def take_outcome(self, effects: Effects | None = None) -> int:
         """Return the outcome of a finished run with these further effects, and undo its writes."""
@@ -87,11 +88,20 @@ class EncodedState:
         run.effects()
         self.add_new_slots()
 
-    def _intern(self, slot: Slot, value: Any, is_valid: bool) -> int:
+    def _intern(
+        self,
+        slot: Slot,
+        is_sequence: bool,
+        value: Any,
+        is_valid: bool,
+        item_keys: tuple[Hashable, ...] | None,
+    ) -> int:
         if not is_valid:
             check_value(value, slot.place)
         self._grown.add(slot)
-        return slot.number_directly(Items(value) if type(slot.values[0]) is Items else value)
+        if is_sequence:
+            value = Items(value)
+        return slot.number_directly(value, key(value) if item_keys is None else (type(value), item_keys))
 
     def report_new_values(self) -> None:
         """Report the values that were interned since the last call to the engine."""
@@ -166,11 +176,11 @@ class EncodedRun(PlainRun):
     # -- messages and operations
 
     def take(self, message: Message) -> None:
-        self.state.require_finish()
+        self.state.needs_finish = True
         self.taken.append(message)
 
     def record(self, event: Event) -> None:
-        self.state.require_finish()
+        self.state.needs_finish = True
         self.recorded.append(event)
 
     def encode_messages(self) -> tuple[Effects, bool]:

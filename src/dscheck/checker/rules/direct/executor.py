@@ -7,15 +7,15 @@ takes over.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from time import perf_counter
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
-from dscheck.checker.rules.direct.hooks import wrap_step
+from dscheck.checker.rules.direct.shared_guards import SharedGuards
 from dscheck.checker.rules.instances import STEPS, TRIGGER
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.common.errors import recording_raised
@@ -24,22 +24,20 @@ from dscheck.common.limits import raise_if_out_of_memory
 if TYPE_CHECKING:
     from dscheck._engine import DirectQuery, DirectReply
     from dscheck.checker.rules.compiled_model import CompiledModel
-    from dscheck.checker.rules.direct.policy import Policy
+    from dscheck.checker.rules.direct.policy import Method, Policy
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 _TIMING_STRIDE: Final = 32
 """One query in this many is timed for the profiler."""
 
 
-class _Evaluators(dict[int, Callable[[], "DirectReply"]]):
-    """The function that runs each tree's instance on the current state."""
+class _Evaluator(NamedTuple):
+    """How to run one tree's instance on the current state."""
 
-    def __init__(self, build: Callable[[int], Callable[[], DirectReply]]) -> None:
-        self._build = build
-
-    def __missing__(self, tree: int) -> Callable[[], DirectReply]:
-        self[tree] = evaluate = self._build(tree)
-        return evaluate
+    call: Callable[[], Any]
+    is_step: bool = False
+    """Whether `call` only runs the method. Otherwise it returns the reply."""
+    shared_guards: SharedGuards | None = None
 
 
 class Executor:
@@ -53,7 +51,8 @@ class Executor:
         self._system, self._policy = system, policy
         self._run = EncodedRun(system.encoding, system.spec.encoding if system.spec else None)
         self._state = self._run.state
-        self._evaluators = _Evaluators(self._build_evaluator)
+        self._evaluators: dict[int, _Evaluator] = {}
+        self._shared_guards: dict[Method, SharedGuards] = {}
         self._raised: list[BaseException] = []
 
     @property
@@ -97,40 +96,90 @@ class Executor:
                 run.load(backward)
         return replies
 
-    def _evaluate_timed(self, trees: list[int], replies: list[DirectReply]) -> None:
+    def _evaluate_timed(self, trees: Iterable[int], replies: list[DirectReply]) -> None:
+        self._evaluate_all(self._time_each(trees), replies)
+
+    def _time_each(self, trees: Iterable[int]) -> Iterator[int]:
         for tree in trees:
             started = perf_counter()
-            self._evaluate_all([tree], replies)
+            yield tree
             self.timings[tree] += perf_counter() - started
 
-    def _evaluate_all(self, trees: list[int], replies: list[DirectReply]) -> None:
-        evaluators, raised = self._evaluators, self._raised
+    def _evaluate_all(self, trees: Iterable[int], replies: list[DirectReply]) -> None:
+        """Run instances on the current state. For speed, the common ends of a step are handled inline."""
+        evaluators, raised, state, written = self._evaluators, self._raised, self._state, self._state.written
+        codec = self._run.encoded.codec
+        disabled: set[int] = set()
         for tree in trees:
+            if tree in disabled:
+                replies.append(DISABLED)
+                continue
+            call, is_step, shared_guards = evaluators.get(tree) or self._add_evaluator(tree)
             try:
-                reply = evaluators[tree]()
+                try:
+                    reply = call()
+                except Disabled as failure:
+                    if not is_step:
+                        raise
+                    if raised:  # an instance's `perform` has its own list
+                        raised.pop()
+                    reply = DISABLED
+                    if written or state.needs_finish:
+                        self._discard()
+                        reply = self._enumerate_branches(call, DISABLED)
+                    elif shared_guards is not None and not raised:
+                        disabled |= shared_guards.find_disabled(tree, failure)
+                else:
+                    if is_step and reply is not None:
+                        raise Unsupported
+                    if is_step and (state.needs_finish or (reply := codec.take_outcome(written)) is None):
+                        reply = self._enumerate_branches(call, self._commit())
                 if raised:  # the method has caught it
                     raise Unsupported
             except KeyboardInterrupt:
                 raise
             except BaseException as error:
                 raise_if_out_of_memory(error)
-                self._discard()
-                self._run.arities.clear()
-                self._run.picks = ()
-                raised.clear()
-                self.declined.add(tree)
-                reply = []
+                reply = self._decline(tree)
             replies.append(reply)
 
-    def _build_evaluator(self, tree: int) -> Callable[[], DirectReply]:
+    def _decline(self, tree: int) -> DirectReply:
+        self._discard()
+        self._run.arities.clear()
+        self._run.picks = ()
+        self._raised.clear()
+        self.declined.add(tree)
+        return []
+
+    def _add_evaluator(self, tree: int) -> _Evaluator:
         system, instance = self._system, self._system.instances[tree]
         perform = partial(instance.perform, cast("TrackedRun", self._run))
         call = partial(instance.source, system.model, *instance.args)  # `perform` without its checks
-        if instance.kind in STEPS:
-            is_unguarded = instance.kind == "action" and not system.model.layout.up
-            return self._build_step(wrap_step(system.model, call if is_unguarded else perform))
-        if instance.kind == "refines":
-            return partial(self._map, tree, perform)
+        if instance.kind == "action" and not system.model.layout.up:
+            evaluator = _Evaluator(call, is_step=True, shared_guards=self._find_shared_guards(tree))
+        elif instance.kind in STEPS:
+            evaluator = _Evaluator(perform, is_step=True)
+        elif instance.kind == "refines":
+            evaluator = _Evaluator(partial(self._map, tree, perform))
+        else:
+            evaluator = _Evaluator(self._build_predicate(tree, call, perform))
+        self._evaluators[tree] = evaluator
+        return evaluator
+
+    def _find_shared_guards(self, tree: int) -> SharedGuards | None:
+        instances, surroundings = self._system.instances, self._system.surroundings
+        if surroundings is None or surroundings.may_inspect_frames:
+            return None
+        method = self._policy.method_of(tree)
+        if method not in self._shared_guards:
+            arguments = {other: instances[other].args for other in method.trees}
+            self._shared_guards[method] = SharedGuards(arguments)
+        return self._shared_guards[method]
+
+    def _build_predicate(
+        self, tree: int, call: Callable[[], Any], perform: Callable[[], Any]
+    ) -> Callable[[], int]:
+        system, instance = self._system, self._system.instances[tree]
         state, if_true = self._state, system.encode_result(instance, 1)
         method = self._policy.method_of(tree)
         is_bool = instance.kind != "leads_to" and instance.formula is None
@@ -144,7 +193,7 @@ class Executor:
             else:
                 leaf = system.encode_result(instance, perform())
                 method.has_trigger |= leaf >= TRIGGER
-            if state.written or state.deferred:
+            if state.written or state.needs_finish:
                 self._finish_reading()
                 if state.written:
                     raise Unsupported
@@ -152,31 +201,10 @@ class Executor:
 
         return evaluate
 
-    def _build_step(self, call: Callable[[], Any]) -> Callable[[], DirectReply]:
-        written, deferred = self._state.written, self._state.deferred
-        raised, arities = self._raised, self._run.arities
-        take_outcome = self._run.encoded.codec.take_outcome
-
-        def attempt(is_branch: bool = False) -> Any:
-            try:
-                if call() is not None:
-                    raise Unsupported
-            except Disabled:
-                del raised[-1:]  # an instance's `perform` has its own list
-                if not (written or deferred):
-                    return DISABLED
-                self._discard()
-                leaf = DISABLED
-            else:
-                if not deferred and (outcome := take_outcome(written)) is not None:
-                    return outcome
-                leaf = self._commit()
-            return self._enumerate_branches(attempt, leaf) if arities and not is_branch else leaf
-
-        return attempt
-
-    def _enumerate_branches(self, attempt: Callable[[bool], int], leaf: int) -> DirectReply:
-        """Run a step with all other combinations of choices; `leaf` is the result of the first."""
+    def _enumerate_branches(self, call: Callable[[], Any], leaf: int) -> DirectReply:
+        """Run a step with all other combinations of choices, if any; `leaf` is the result of the first."""
+        if not self._run.arities:
+            return leaf
         run, branches = self._run, []
         picks: list[int] = []
         while True:
@@ -193,7 +221,17 @@ class Executor:
                 return branches or DISABLED
             picks[-1] += 1
             run.picks = picks
-            leaf = attempt(True)
+            leaf = self._run_branch(call)
+
+    def _run_branch(self, call: Callable[[], Any]) -> int:
+        try:
+            if call() is not None:
+                raise Unsupported
+        except Disabled:
+            del self._raised[-1:]
+            self._discard()
+            return DISABLED
+        return self._commit()
 
     def _commit(self) -> int:
         """Finish an enabled step, undo it, and return its outcome."""
@@ -212,7 +250,7 @@ class Executor:
         """Run a refinement mapping, and return its outcome."""
         assert self._run.abstract is not None
         perform()
-        if self._state.deferred:
+        if self._state.needs_finish:
             self._finish_reading()
         self._system.claim_places(tree, self._state.written)
         return self._run.abstract.take_outcome()

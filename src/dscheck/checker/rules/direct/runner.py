@@ -46,7 +46,7 @@ class DirectRunner:
     def run(self, queries: list[DirectQuery]) -> list[DirectReply]:
         """Return the reply for each tree of each query."""
         system, started = self._system, monotonic()
-        counts = Counter(chain.from_iterable(_list_trees(queries)))
+        counts = _count_runs(queries)
         try:
             replies = self._answer(queries) if self._is_possible else None
         finally:
@@ -112,6 +112,15 @@ class DirectRunner:
                 if first not in ([], second):  # an empty reply leaves the tree to a tracked run
                     instance, surroundings = self._system.instances[tree], self._system.surroundings
                     raise hidden_state_error(instance, "it had a different outcome", surroundings)
+
+
+def _count_runs(queries: list[DirectQuery]) -> Counter[int]:
+    """Count the runs of each tree. Most queries have the same trees, so their lists are counted first."""
+    counts: Counter[int] = Counter()
+    for trees, count in Counter(map(tuple, _list_trees(queries))).items():
+        for tree in trees:
+            counts[tree] += count
+    return counts
 
 
 def _list_trees(queries: list[DirectQuery]) -> Iterator[list[int]]:

@@ -14,7 +14,7 @@ from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.run import Disabled, Loop
 from dscheck.checker.notation.values import format_value, key, order
 from dscheck.checker.rules.runs.slot_run import SlotRun
-from dscheck.checker.rules.slot import Observe, State
+from dscheck.checker.rules.slot import Observe, State, pad_state
 from dscheck.common.errors import ControlFlow, ModelError
 
 if TYPE_CHECKING:
@@ -120,13 +120,19 @@ def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     """Return the distinct initial states, with the messages that set-up has sent."""
     slots, states = encoding.slots, []
     for start in encoding.layout.starts:
-        state = slots.encode(encoding.declared_values | start.values)
-        run = TrackedRun(encoding, observe_state(state))
-        for message in start.sent:
-            run.send(message)
-        states.append(slots.apply(state, *run.effects()))
+        state = encoding.default.copy()
+        for place, value in start.values.items():
+            slot = slots[place]
+            state[slot.number] = slot.number_of(value)
+        if start.sent:
+            run = TrackedRun(encoding, observe_state(state))
+            for message in start.sent:
+                run.send(message)
+            state = slots.apply(state, *run.effects())
+        states.append(state)
     # The messages of later states have added slots, which the earlier states lack.
-    padded = (tuple(slots.apply(state, [], [])) for state in states)
+    slot_count = encoding.rules.slot_count()
+    padded = (tuple(pad_state(state, slot_count)) for state in states)
     return [list(state) for state in dict.fromkeys(padded)]
 
 
