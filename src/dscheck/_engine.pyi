@@ -28,6 +28,8 @@ DirectQuery: TypeAlias = tuple[
 """(changes, trees, steps). The (slot, value) changes lead to the state from the previous query's, or from all
 zeros. Each step is its changes to the state, and the trees of the step properties to evaluate on it.
 """
+DirectCall: TypeAlias = tuple[Callable[..., Any], tuple[Any, ...], bool, int | None]
+"""A function, its arguments, whether it is a step, and the leaf of True if it is a boolean predicate."""
 DirectReply: TypeAlias = int | list[tuple[list[int], int]]
 """A leaf, or the (picks, leaf) of each enabled branch. After an empty list, `plan` must track the tree."""
 
@@ -166,6 +168,37 @@ class DirectRunner(Protocol):
         """
     def run(self, queries: list[DirectQuery], /) -> list[DirectReply]:
         """Return the reply of every tree of every query, in order."""
+
+@type_check_only
+class DirectExecutor(Protocol):
+    """The callbacks of a `Dispatcher`, which keeps the results of the first two."""
+
+    def prepare(self, tree: int, /) -> DirectCall: ...
+    def list_disabled(self, tree: int, offset: int, /) -> list[int]: ...
+    def finish(self, tree: int, result: Any, error: BaseException | None, /) -> DirectReply: ...
+
+@final
+class Dispatcher:
+    """Runs instances on the current state of a codec."""
+
+    def __new__(
+        cls,
+        codec: SlotCodec,
+        state: object,
+        written: dict[Any, Any],
+        raised: list[BaseException],
+        disabled_class: type[BaseException],
+    ) -> Self:
+        """A run logs its writes in `written`, and the notation's exceptions in `raised`.
+
+        If it has any other effect, it sets `state.needs_finish`.
+        """
+    def run(self, executor: DirectExecutor, trees: Iterable[int], replies: list[DirectReply], /) -> None:
+        """Append the reply of each tree.
+
+        `executor.finish` gives it, unless the run has only written variables, failed a guard without any
+        effect, or returned a bool.
+        """
 
 @final
 class SlotCodec:

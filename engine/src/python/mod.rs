@@ -1,6 +1,7 @@
 //! The Python bindings of the engine (`dscheck._engine`).
 
 mod cluster;
+mod dispatcher;
 mod histories;
 mod host;
 mod interrupts;
@@ -23,6 +24,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<search::Search>()?;
     module.add_class::<search::Report>()?;
     module.add_class::<slot_codec::SlotCodec>()?;
+    module.add_class::<dispatcher::Dispatcher>()?;
     module.add_class::<cluster::Worker>()?;
     module.add_class::<liveness::LivenessReport>()?;
     module.add_class::<interrupts::KeepInterrupts>()?;

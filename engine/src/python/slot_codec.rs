@@ -168,7 +168,7 @@ impl SlotCodec {
 
     #[pyo3(signature = (written, effects = None, /))]
     #[allow(clippy::type_complexity)] // the fields of an `Outcome`
-    fn take_outcome(
+    pub fn take_outcome(
         &mut self,
         written: &Bound<PyDict>,
         effects: Option<(Vec<(u32, u32)>, Vec<u32>)>,

@@ -6,7 +6,8 @@ returned one could never be violated.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Collection, Iterator, Sized
+from collections.abc import Awaitable, Iterator, Sized
+from typing import Any
 
 from dscheck.common.errors import ModelError
 
@@ -34,17 +35,14 @@ def is_met(value: object) -> bool:
 
 def _is_never_false(value: object) -> bool:
     """Return whether the value is truthy because of its form, regardless of the state."""
+    if type(value) in (tuple, list, set, frozenset):
+        return _holds_conditions(value)
     is_inverted = type(value) is int and value in (~False, ~True)
-    return (
-        is_inverted or callable(value) or isinstance(value, Awaitable | Iterator) or _holds_conditions(value)
-    )
+    return is_inverted or callable(value) or isinstance(value, (Awaitable, Iterator))
 
 
-def _holds_conditions(value: object) -> bool:
-    """Return whether the value is a collection of conditions, or a condition with a message."""
-    if type(value) not in (tuple, list, set, frozenset):
-        return False
-    assert isinstance(value, Collection)
+def _holds_conditions(value: Any) -> bool:
+    """Return whether a non-empty collection holds conditions, or a condition with a message."""
     first, *others = value
     return type(first) is bool and all(type(other) in (bool, str) for other in others)
 

@@ -172,6 +172,11 @@ def inspect_type(cls: Any) -> TypeInfo:
 def is_rebuilt(value: object) -> bool:
     """Return whether `rebuild` takes a value apart: a tuple, a frozenset, or a record of attributes."""
     cls: Any = type(value)
+    return _is_rebuilt_class(cls)
+
+
+@cache
+def _is_rebuilt_class(cls: Any) -> bool:
     info = inspect_type(cls)
     if info.is_trusted or info.is_opaque or cls.__eq__ is object.__eq__:
         return False

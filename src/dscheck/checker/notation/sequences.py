@@ -258,7 +258,7 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
         return result
 
     def _make_call(self, name: str, arguments: Iterable[Any]) -> MethodCall:
-        if all(type(argument) is int for argument in arguments):
+        if {int}.issuperset(map(type, arguments)):
             return _cached_call(self.builtin_class, name, *arguments)  # type: ignore[arg-type]
         frozen = tuple(map(_freeze_argument, arguments))
         for argument in frozen:

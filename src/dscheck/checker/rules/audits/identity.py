@@ -114,6 +114,8 @@ class IdentityAudit:
         shared: dict[Hashable, Any] = {}
 
         def read_shared(_: Place, value: Any) -> Any:
+            if (known := shared.get(key(value))) is not None:
+                return known
             return rebuild(
                 value, lambda part: shared.setdefault(key(part), part) if is_rebuilt(part) else part
             )

@@ -10,34 +10,27 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from time import perf_counter
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
+from dscheck._engine import Dispatcher
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
-from dscheck.checker.rules.direct.shared_guards import SharedGuards
-from dscheck.checker.rules.instances import STEPS, TRIGGER
+from dscheck.checker.rules.direct.shared_guards import group_by_guard
+from dscheck.checker.rules.instances import STEPS, TRIGGER, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.common.errors import recording_raised
 from dscheck.common.limits import raise_if_out_of_memory
 
 if TYPE_CHECKING:
-    from dscheck._engine import DirectQuery, DirectReply
+    from dscheck._engine import DirectCall, DirectQuery, DirectReply
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.policy import Method, Policy
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
 _TIMING_STRIDE: Final = 32
 """One query in this many is timed for the profiler."""
-
-
-class _Evaluator(NamedTuple):
-    """How to run one tree's instance on the current state."""
-
-    call: Callable[[], Any]
-    is_step: bool = False
-    """Whether `call` only runs the method. Otherwise it returns the reply."""
-    shared_guards: SharedGuards | None = None
+_NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to"))
 
 
 class Executor:
@@ -51,9 +44,14 @@ class Executor:
         self._system, self._policy = system, policy
         self._run = EncodedRun(system.encoding, system.spec.encoding if system.spec else None)
         self._state = self._run.state
-        self._evaluators: dict[int, _Evaluator] = {}
-        self._shared_guards: dict[Method, SharedGuards] = {}
         self._raised: list[BaseException] = []
+        self._dispatcher = Dispatcher(
+            self._run.encoded.codec, self._state, self._state.written, self._raised, Disabled
+        )
+        self._steps: dict[int, Callable[[], Any]] = {}
+        """The function that runs each step, by its tree."""
+        self._guard_groups: dict[tuple[Method, int], dict[int, list[int]]] = {}
+        """The result of `group_by_guard` for each method and offset."""
 
     @property
     def state(self) -> Changes:
@@ -81,23 +79,20 @@ class Executor:
         return replies
 
     def _answer_installed(self, queries: list[DirectQuery]) -> list[DirectReply]:
-        run, numbers = self._run, self._run.encoded.numbers
+        run, numbers, dispatcher = self._run, self._run.encoded.numbers, self._dispatcher
         replies: list[DirectReply] = []
         for index, (changes, trees, steps) in enumerate(queries):
-            evaluate = self._evaluate_all if index % _TIMING_STRIDE else self._evaluate_timed
+            is_timed = index % _TIMING_STRIDE == 0
             run.load(changes)
-            evaluate(trees, replies)
+            dispatcher.run(self, self._time_each(trees) if is_timed else trees, replies)
             for forward, properties in steps:
                 backward = [(slot, numbers[slot]) for slot, _ in forward]
                 run.load(forward)
                 run.step = backward, forward
-                evaluate(properties, replies)
+                dispatcher.run(self, self._time_each(properties) if is_timed else properties, replies)
                 run.step = None
                 run.load(backward)
         return replies
-
-    def _evaluate_timed(self, trees: Iterable[int], replies: list[DirectReply]) -> None:
-        self._evaluate_all(self._time_each(trees), replies)
 
     def _time_each(self, trees: Iterable[int]) -> Iterator[int]:
         for tree in trees:
@@ -105,43 +100,63 @@ class Executor:
             yield tree
             self.timings[tree] += perf_counter() - started
 
-    def _evaluate_all(self, trees: Iterable[int], replies: list[DirectReply]) -> None:
-        """Run instances on the current state. For speed, the common ends of a step are handled inline."""
-        evaluators, raised, state, written = self._evaluators, self._raised, self._state, self._state.written
-        codec = self._run.encoded.codec
-        disabled: set[int] = set()
-        for tree in trees:
-            if tree in disabled:
-                replies.append(DISABLED)
-                continue
-            call, is_step, shared_guards = evaluators.get(tree) or self._add_evaluator(tree)
-            try:
-                try:
-                    reply = call()
-                except Disabled as failure:
-                    if not is_step:
-                        raise
-                    if raised:  # an instance's `perform` has its own list
-                        raised.pop()
-                    reply = DISABLED
-                    if written or state.needs_finish:
-                        self._discard()
-                        reply = self._enumerate_branches(call, DISABLED)
-                    elif shared_guards is not None and not raised:
-                        disabled |= shared_guards.find_disabled(tree, failure)
-                else:
-                    if is_step and reply is not None:
-                        raise Unsupported
-                    if is_step and (state.needs_finish or (reply := codec.take_outcome(written)) is None):
-                        reply = self._enumerate_branches(call, self._commit())
-                if raised:  # the method has caught it
-                    raise Unsupported
-            except KeyboardInterrupt:
-                raise
-            except BaseException as error:
-                raise_if_out_of_memory(error)
-                reply = self._decline(tree)
-            replies.append(reply)
+    # -- callbacks of the dispatcher
+
+    def prepare(self, tree: int) -> DirectCall:
+        """Return how to run a tree's instance. Where possible, that skips the checks of `perform`."""
+        system, instance = self._system, self._system.instances[tree]
+        if self._is_plain_action(instance) or _returns_bool(instance):
+            function, arguments = instance.source, (system.model, *instance.args)
+        else:
+            function, arguments = instance.perform, (self._run,)
+        if instance.kind in STEPS:
+            self._steps[tree] = partial(function, *arguments)
+        if_true = system.encode_result(instance, 1) if _returns_bool(instance) else None
+        return function, arguments, instance.kind in STEPS, if_true
+
+    def list_disabled(self, tree: int, offset: int) -> list[int]:
+        """Return the trees that are disabled whenever this one fails a guard at that bytecode offset."""
+        instances, surroundings = self._system.instances, self._system.surroundings
+        if (
+            not self._is_plain_action(instances[tree])
+            or surroundings is None
+            or surroundings.may_inspect_frames
+        ):
+            return []
+        method = self._policy.method_of(tree)
+        if (method, offset) not in self._guard_groups:
+            arguments = {other: instances[other].args for other in method.trees}
+            self._guard_groups[method, offset] = group_by_guard(instances[tree].source, offset, arguments)
+        return self._guard_groups[method, offset][tree]
+
+    def finish(self, tree: int, result: Any, error: BaseException | None) -> DirectReply:
+        """Return the reply for a run that has returned `result` or raised `error`."""
+        reply: DirectReply
+        try:
+            if step := self._steps.get(tree):
+                reply = self._finish_step(result, error)
+                if self._run.arities:
+                    reply = self._enumerate_branches(step, reply)
+            elif error is not None:
+                raise error
+            elif self._system.instances[tree].kind == "refines":
+                reply = self._finish_mapping(tree)
+            else:
+                reply = self._finish_predicate(tree, result)
+            if self._raised:  # the method has caught it
+                raise Unsupported
+        except KeyboardInterrupt:
+            raise
+        except BaseException as failure:
+            raise_if_out_of_memory(failure)
+            return self._decline(tree)
+        return reply
+
+    # -- implementation
+
+    def _is_plain_action(self, instance: Instance) -> bool:
+        """Return whether it is an action that needs no check that its nodes are up."""
+        return instance.kind == "action" and not self._system.model.layout.up
 
     def _decline(self, tree: int) -> DirectReply:
         self._discard()
@@ -151,60 +166,21 @@ class Executor:
         self.declined.add(tree)
         return []
 
-    def _add_evaluator(self, tree: int) -> _Evaluator:
-        system, instance = self._system, self._system.instances[tree]
-        perform = partial(instance.perform, cast("TrackedRun", self._run))
-        call = partial(instance.source, system.model, *instance.args)  # `perform` without its checks
-        if instance.kind == "action" and not system.model.layout.up:
-            evaluator = _Evaluator(call, is_step=True, shared_guards=self._find_shared_guards(tree))
-        elif instance.kind in STEPS:
-            evaluator = _Evaluator(perform, is_step=True)
-        elif instance.kind == "refines":
-            evaluator = _Evaluator(partial(self._map, tree, perform))
-        else:
-            evaluator = _Evaluator(self._build_predicate(tree, call, perform))
-        self._evaluators[tree] = evaluator
-        return evaluator
-
-    def _find_shared_guards(self, tree: int) -> SharedGuards | None:
-        instances, surroundings = self._system.instances, self._system.surroundings
-        if surroundings is None or surroundings.may_inspect_frames:
-            return None
-        method = self._policy.method_of(tree)
-        if method not in self._shared_guards:
-            arguments = {other: instances[other].args for other in method.trees}
-            self._shared_guards[method] = SharedGuards(arguments)
-        return self._shared_guards[method]
-
-    def _build_predicate(
-        self, tree: int, call: Callable[[], Any], perform: Callable[[], Any]
-    ) -> Callable[[], int]:
-        system, instance = self._system, self._system.instances[tree]
-        state, if_true = self._state, system.encode_result(instance, 1)
-        method = self._policy.method_of(tree)
-        is_bool = instance.kind != "leads_to" and instance.formula is None
-
-        def evaluate() -> int:
-            result = call() if is_bool else None
-            if result is True:
-                leaf = if_true
-            elif result is False:
-                leaf = 0
-            else:
-                leaf = system.encode_result(instance, perform())
-                method.has_trigger |= leaf >= TRIGGER
-            if state.written or state.needs_finish:
-                self._finish_reading()
-                if state.written:
-                    raise Unsupported
-            return leaf
-
-        return evaluate
+    def _finish_predicate(self, tree: int, result: Any) -> int:
+        instance = self._system.instances[tree]
+        if _returns_bool(instance) and type(result) is not bool:  # `perform` converts or rejects it
+            result = instance.perform(cast("TrackedRun", self._run))
+        leaf = self._system.encode_result(instance, result)
+        if leaf >= TRIGGER and not _returns_bool(instance):
+            self._policy.method_of(tree).has_trigger = True
+        if self._state.needs_finish:
+            self._finish_reading()
+        if self._state.written:
+            raise Unsupported
+        return leaf
 
     def _enumerate_branches(self, call: Callable[[], Any], leaf: int) -> DirectReply:
-        """Run a step with all other combinations of choices, if any; `leaf` is the result of the first."""
-        if not self._run.arities:
-            return leaf
+        """Run a step with all other combinations of choices; `leaf` is the result of the first."""
         run, branches = self._run, []
         picks: list[int] = []
         while True:
@@ -221,20 +197,23 @@ class Executor:
                 return branches or DISABLED
             picks[-1] += 1
             run.picks = picks
-            leaf = self._run_branch(call)
+            try:
+                result = call()
+            except Disabled as error:
+                leaf = self._finish_step(None, error)
+            else:
+                leaf = self._finish_step(result, None)
 
-    def _run_branch(self, call: Callable[[], Any]) -> int:
-        try:
-            if call() is not None:
-                raise Unsupported
-        except Disabled:
-            del self._raised[-1:]
+    def _finish_step(self, result: Any, error: BaseException | None) -> int:
+        """Undo one run of a step, and return its leaf."""
+        if error is not None:
+            if not isinstance(error, Disabled):
+                raise error
+            del self._raised[-1:]  # an instance's `perform` has its own list
             self._discard()
             return DISABLED
-        return self._commit()
-
-    def _commit(self) -> int:
-        """Finish an enabled step, undo it, and return its outcome."""
+        if result is not None:
+            raise Unsupported
         run = self._run
         self._state.finish()
         if not (run.sent or run.taken or run.recorded):
@@ -246,10 +225,9 @@ class Executor:
         self._clear_messages()
         return run.encoded.take_outcome(effects)
 
-    def _map(self, tree: int, perform: Callable[[], Any]) -> int:
-        """Run a refinement mapping, and return its outcome."""
+    def _finish_mapping(self, tree: int) -> int:
+        """Return the outcome of a refinement mapping."""
         assert self._run.abstract is not None
-        perform()
         if self._state.needs_finish:
             self._finish_reading()
         self._system.claim_places(tree, self._state.written)
@@ -274,3 +252,8 @@ class Executor:
         self._run.sent.clear()
         self._run.taken.clear()
         self._run.recorded.clear()
+
+
+def _returns_bool(instance: Instance) -> bool:
+    """Return whether it is a predicate whose method itself gives the result."""
+    return instance.kind not in _NOT_BOOLEAN and instance.formula is None

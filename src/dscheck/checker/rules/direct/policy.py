@@ -32,6 +32,8 @@ _STATES_PER_UNIT: Final = 32
 _MAX_INSTANCES: Final = 8
 _DIRECT_RUNS_PER_UNIT: Final = 32
 """It also grows by 1 with this many direct runs. Tracked runs then mostly learn the common footprints."""
+_SLOWDOWN: Final = 8
+"""It grows this much slower while the method's footprints cover less than half of its evaluations."""
 _COSTLY_SHARE: Final = 4
 """A method is costly if it needs more than one direct run per this many states."""
 
@@ -124,8 +126,10 @@ class Policy:
         if self.mode == "on":
             return 0
         evaluations = _round_down(states) * min(len(method.trees), _MAX_INSTANCES)
-        earned = _round_down(method.direct_runs) // _DIRECT_RUNS_PER_UNIT
-        return _FIRST_ALLOWANCE + evaluations // _STATES_PER_UNIT + earned
+        earned = evaluations // _STATES_PER_UNIT + _round_down(method.direct_runs) // _DIRECT_RUNS_PER_UNIT
+        if 2 * method.direct_runs > states * len(method.trees):
+            earned //= _SLOWDOWN
+        return _FIRST_ALLOWANCE + earned
 
 
 def _is_eligible(instance: Instance) -> bool:

@@ -8,36 +8,24 @@ from __future__ import annotations
 
 import dis
 from collections import defaultdict
-from types import CodeType
+from collections.abc import Callable
+from types import CodeType, FunctionType
 from typing import Any
 
 
-class SharedGuards:
-    """Groups the instances of one action by the arguments that each guard may depend on."""
-
-    def __init__(self, arguments: dict[int, tuple[Any, ...]]) -> None:
-        """`arguments` has those of each instance, by its tree."""
-        self._arguments = arguments
-        self._groups: dict[int, dict[int, set[int]]] = {}
-        """By the offset of a guard in the bytecode: the group of each tree."""
-
-    def find_disabled(self, tree: int, failure: Any) -> set[int]:
-        """Return the trees that fail as `tree` did. The action's caller must have caught `failure`."""
-        in_action = failure.__traceback__.tb_next
-        offset = in_action.tb_lasti
-        if offset not in self._groups:
-            self._groups[offset] = self._group_trees(find_unused(in_action.tb_frame.f_code, offset))
-        return self._groups[offset][tree]
-
-    def _group_trees(self, unused: set[int]) -> dict[int, set[int]]:
-        groups: defaultdict[tuple[int, ...], set[int]] = defaultdict(set)
-        for tree, arguments in self._arguments.items():
-            used = tuple(id(value) for position, value in enumerate(arguments) if position not in unused)
-            groups[used].add(tree)
-        return {tree: group for group in groups.values() for tree in group}
+def group_by_guard(
+    action: Callable[..., Any], offset: int, arguments: dict[int, tuple[Any, ...]]
+) -> dict[int, list[int]]:
+    """Return, for each tree, the trees that agree in the `arguments` that are used up to a bytecode offset."""
+    unused = _find_unused(action.__code__, offset) if isinstance(action, FunctionType) else set()
+    groups: defaultdict[tuple[int, ...], list[int]] = defaultdict(list)
+    for tree, values in arguments.items():
+        used = tuple(id(value) for position, value in enumerate(values) if position not in unused)
+        groups[used].append(tree)
+    return {tree: group for group in groups.values() for tree in group}
 
 
-def find_unused(code: CodeType, offset: int) -> set[int]:
+def _find_unused(code: CodeType, offset: int) -> set[int]:
     """Return the positions, after `self`, of the arguments that a method has not used if it raises there."""
     instructions = list(dis.get_instructions(code))
     if any(instruction.opname == "PUSH_EXC_INFO" for instruction in instructions):

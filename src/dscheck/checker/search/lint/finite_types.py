@@ -14,6 +14,7 @@ from typing import Annotated, Any, Final, Literal, NewType, Union, get_args, get
 
 from dscheck.checker.notation.annotations import annotation_of, resolve
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.sequences import Items
 
 Test = Callable[[Any], bool]
 _MAX_DEPTH: Final = 20
@@ -150,9 +151,15 @@ class FiniteTypes:
         }
         if not tests:
             return None
-        return lambda value: (
-            type(value) is not cls or all(test(getattr(value, name)) for name, test in tests.items())
-        )
+
+        def test_fields(value: Any) -> bool:
+            if type(value) is cls:
+                for name, test in tests.items():
+                    if not test(getattr(value, name)):
+                        return False
+            return True
+
+        return test_fields
 
 
 def _build_items_test(test: Test) -> Test:
@@ -160,7 +167,9 @@ def _build_items_test(test: Test) -> Test:
     valid: dict[int, Any] = {}  # by id; it keeps the items alive
 
     def test_items(value: Any) -> bool:
-        if not _is_container(value):
+        if type(value) is Items:
+            value = value.items
+        elif not _is_container(value):
             return True
         for item in value:
             if id(item) not in valid:

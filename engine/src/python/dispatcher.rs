@@ -1,0 +1,165 @@
+//! The loop that calls a model's methods directly, and handles the common ends of a run without Python code.
+
+use std::collections::hash_map::Entry;
+
+use pyo3::prelude::*;
+use pyo3::types::{PyBool, PyDict, PyList, PyTuple};
+use pyo3::{IntoPyObjectExt, PyTraverseError, PyVisit, intern};
+
+use super::slot_codec::SlotCodec;
+use crate::util::hashing::FastMap;
+
+/// Python's number for `Leaf::Disabled`.
+const DISABLED: i64 = -1;
+
+/// How to run the instance of one tree.
+struct Call {
+    function: Py<PyAny>,
+    arguments: Py<PyTuple>,
+    is_step: bool,
+    /// For a predicate that returns a bool: the leaf of `True`.
+    if_true: Option<i64>,
+    /// By the bytecode offset of a failed guard: the trees that fail it too.
+    shared_guards: FastMap<u32, Vec<u32>>,
+}
+
+/// Runs instances on the current state of a `SlotCodec`. `_engine.pyi` describes the arguments.
+#[pyclass(module = "dscheck._engine")]
+pub struct Dispatcher {
+    codec: Py<SlotCodec>,
+    state: Py<PyAny>,
+    written: Py<PyDict>,
+    raised: Py<PyList>,
+    disabled_class: Py<PyAny>,
+    calls: FastMap<u32, Call>,
+    /// The number of calls of `run` so far.
+    round: u64,
+    /// For each tree, the last round in which a shared guard has disabled it.
+    disabled_in: Vec<u64>,
+}
+
+impl Dispatcher {
+    fn run_tree<'py>(&mut self, executor: &Bound<'py, PyAny>, tree: u32) -> PyResult<Bound<'py, PyAny>> {
+        let py = executor.py();
+        if self.disabled_in.get(tree as usize) == Some(&self.round) {
+            return DISABLED.into_bound_py_any(py);
+        }
+        let call = self.find_call(executor, tree)?;
+        let error = match call.function.bind(py).call1(call.arguments.bind(py)) {
+            Ok(result) => match self.encode_result(tree, &result) {
+                Ok(Some(leaf)) => return leaf.into_bound_py_any(py),
+                Ok(None) => return executor.call_method1(intern!(py, "finish"), (tree, result, py.None())),
+                Err(error) => error,
+            },
+            Err(error) if self.is_plain_guard(py, tree, &error)? => {
+                self.raised.bind(py).del_slice(0, 1)?;
+                self.share_guard(executor, tree, &error)?;
+                return DISABLED.into_bound_py_any(py);
+            }
+            Err(error) => error,
+        };
+        executor.call_method1(intern!(py, "finish"), (tree, py.None(), error.into_value(py)))
+    }
+
+    fn find_call(&mut self, executor: &Bound<PyAny>, tree: u32) -> PyResult<&Call> {
+        Ok(match self.calls.entry(tree) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let (function, arguments, is_step, if_true) =
+                    executor.call_method1("prepare", (tree,))?.extract()?;
+                new.insert(Call { function, arguments, is_step, if_true, shared_guards: FastMap::default() })
+            }
+        })
+    }
+
+    fn needs_finish(&self, py: Python<'_>) -> PyResult<bool> {
+        self.state.bind(py).getattr(intern!(py, "needs_finish"))?.is_truthy()
+    }
+
+    /// Returns the leaf of a step that has only written variables, or of a predicate that has only read them.
+    fn encode_result(&self, tree: u32, result: &Bound<PyAny>) -> PyResult<Option<i64>> {
+        let (py, call) = (result.py(), &self.calls[&tree]);
+        let written = self.written.bind(py);
+        if !self.raised.bind(py).is_empty() || self.needs_finish(py)? {
+            return Ok(None);
+        }
+        if call.is_step && result.is_none() {
+            return Ok(self.codec.try_borrow_mut(py)?.take_outcome(written, None)?.map(i64::from));
+        }
+        Ok(match (call.if_true, result.cast_exact::<PyBool>()) {
+            (Some(if_true), Ok(result)) if written.is_empty() => {
+                Some(if result.is_true() { if_true } else { 0 })
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns whether a step has failed a guard before it had any effect or caught any error.
+    fn is_plain_guard(&self, py: Python<'_>, tree: u32, error: &PyErr) -> PyResult<bool> {
+        Ok(self.calls[&tree].is_step
+            && error.get_type(py).is(&self.disabled_class)
+            && self.raised.bind(py).len() <= 1
+            && self.written.bind(py).is_empty()
+            && !self.needs_finish(py)?)
+    }
+
+    /// Disables the other trees that would fail this guard.
+    fn share_guard(&mut self, executor: &Bound<PyAny>, tree: u32, error: &PyErr) -> PyResult<()> {
+        let Some(traceback) = error.traceback(executor.py()) else { return Ok(()) };
+        let offset = traceback.getattr(intern!(executor.py(), "tb_lasti"))?.extract()?;
+        let call = self.calls.get_mut(&tree).expect("the tree has run");
+        let others = match call.shared_guards.entry(offset) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                new.insert(executor.call_method1("list_disabled", (tree, offset))?.extract()?)
+            }
+        };
+        for other in others.iter().map(|&other| other as usize) {
+            if other >= self.disabled_in.len() {
+                self.disabled_in.resize(other + 1, 0);
+            }
+            self.disabled_in[other] = self.round;
+        }
+        Ok(())
+    }
+}
+
+#[pymethods]
+impl Dispatcher {
+    #[new]
+    fn new(
+        codec: Py<SlotCodec>,
+        state: Py<PyAny>,
+        written: Py<PyDict>,
+        raised: Py<PyList>,
+        disabled_class: Py<PyAny>,
+    ) -> Dispatcher {
+        let (calls, disabled_in) = Default::default();
+        Dispatcher { codec, state, written, raised, disabled_class, calls, round: 0, disabled_in }
+    }
+
+    #[pyo3(signature = (executor, trees, replies, /))]
+    fn run(
+        &mut self,
+        executor: &Bound<PyAny>,
+        trees: &Bound<PyAny>,
+        replies: &Bound<PyList>,
+    ) -> PyResult<()> {
+        self.round += 1;
+        for tree in trees.try_iter()? {
+            replies.append(self.run_tree(executor, tree?.extract()?)?)?;
+        }
+        Ok(())
+    }
+
+    fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
+        for call in self.calls.values() {
+            visit.call(&call.function)?;
+            visit.call(&call.arguments)?;
+        }
+        visit.call(&self.codec)?;
+        visit.call(&self.state)?;
+        visit.call(&self.written)?;
+        visit.call(&self.raised)
+    }
+}
