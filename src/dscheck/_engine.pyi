@@ -94,6 +94,8 @@ class Rules:
         """Add a view: a function of one slot's value."""
     def extend_view(self, view: int, results: list[int]) -> None:
         """Append results for the slot's next values. A view must cover every value that a state can hold."""
+    def fill_view(self, view: int, result: int, count: int) -> None:
+        """Like `extend_view`, with the same result for `count` values."""
     def observe_slot(self, slot: int) -> int:
         """Return the observation of a slot's value."""
     def observe_view(self, view: int) -> int:

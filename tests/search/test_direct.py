@@ -260,14 +260,23 @@ def guard_after_a_choice(self: Any, a: bool, b: bool) -> None:
 
 @pytest.mark.parametrize(
     "step",
-    [guard_on_the_first, guard_in_a_closure, guard_in_a_loop, guard_after_a_handler, guard_on_locals, guard_after_a_choice],
+    [
+        guard_on_the_first,
+        guard_in_a_closure,
+        guard_in_a_loop,
+        guard_after_a_handler,
+        guard_on_locals,
+        guard_after_a_choice,
+    ],
 )
 def test_a_failed_guard_disables_only_instances_that_would_fail_it(step: Callable[..., None]) -> None:
     model = type("Guarded", (Model,), {"value": var(None), step.__name__: action(step)})
     assert explore(model(), direct="on").levels == (1, 2)
 
 
-def test_a_guard_fails_once_for_all_arguments_that_it_does_not_use(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_guard_fails_once_for_all_arguments_that_it_does_not_use(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     class Full(Pool):
         def accept(self, w: Worker) -> None:
             print("run")

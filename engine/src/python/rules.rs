@@ -108,6 +108,10 @@ impl Rules {
         Ok(())
     }
 
+    fn fill_view(&self, view: u32, result: u32, count: usize) -> PyResult<()> {
+        self.extend_view(view, vec![result; count])
+    }
+
     fn observe_slot(&self, slot: u32) -> PyResult<u32> {
         let mut rules = self.write();
         check("slot", slot, rules.slots.len())?;

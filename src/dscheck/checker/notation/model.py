@@ -31,6 +31,7 @@ from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
+from dscheck.common.resources import collect_garbage_rarely
 
 if TYPE_CHECKING:
     from collections.abc import Set
@@ -250,7 +251,8 @@ def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> No
     _check_budgets(cls)
     plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
     vars(model).update(plain, params=values)
-    set_up(model)
+    with collect_garbage_rarely():
+        set_up(model)
     vars(model)["_behaviour"] = Behaviour(cls, model.layout)
     for start in model.layout.starts:
         for message in start.sent:

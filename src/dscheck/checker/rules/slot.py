@@ -27,6 +27,7 @@ Function = Callable[[Any], Hashable]
 
 NOT_VIEWED: Final = ComparedByIdentity()
 """The result of every view for the values from `Slot.view_limit` on. The run then observes the value."""
+_NOT_VIEWED_KEY: Final = key(NOT_VIEWED)
 _MAX_VIEW_RESULTS: Final = 10_000
 
 
@@ -134,6 +135,11 @@ class View:
         """Apply the function to the slot's new values."""
         values = self.slot.values
         to_view = values[len(self.results) : self.slot.view_limit]
+        if not to_view and (missing := len(values) - len(self.results)):
+            result = self.outputs.number(NOT_VIEWED, _NOT_VIEWED_KEY)
+            self.results += [result] * missing
+            self._rules.fill_view(self._engine_number, result, missing)
+            return
         new = [self.outputs.number(self._function(value)) for value in to_view]
         if missing := len(values) - len(self.results) - len(new):
             new += [self.outputs.number(NOT_VIEWED)] * missing

@@ -16,6 +16,7 @@ from dscheck._engine import Dispatcher
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
+from dscheck.checker.rules.direct.hooks import wrap_step
 from dscheck.checker.rules.direct.shared_guards import group_by_guard
 from dscheck.checker.rules.instances import STEPS, TRIGGER, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -50,6 +51,8 @@ class Executor:
         )
         self._steps: dict[int, Callable[[], Any]] = {}
         """The function that runs each step, by its tree."""
+        self._bare_actions: set[int] = set()
+        """The trees whose action is called without a wrapper, so that its tracebacks start in the action."""
         self._guard_groups: dict[tuple[Method, int], dict[int, list[int]]] = {}
         """The result of `group_by_guard` for each method and offset."""
 
@@ -105,23 +108,25 @@ class Executor:
     def prepare(self, tree: int) -> DirectCall:
         """Return how to run a tree's instance. Where possible, that skips the checks of `perform`."""
         system, instance = self._system, self._system.instances[tree]
-        if self._is_plain_action(instance) or _returns_bool(instance):
-            function, arguments = instance.source, (system.model, *instance.args)
+        is_plain_action = instance.kind == "action" and not system.model.layout.up
+        if is_plain_action or _returns_bool(instance):
+            call = partial(instance.source, system.model, *instance.args)
         else:
-            function, arguments = instance.perform, (self._run,)
-        if instance.kind in STEPS:
-            self._steps[tree] = partial(function, *arguments)
-        if_true = system.encode_result(instance, 1) if _returns_bool(instance) else None
-        return function, arguments, instance.kind in STEPS, if_true
+            call = partial(instance.perform, cast("TrackedRun", self._run))
+        if instance.kind not in STEPS:
+            if_true = system.encode_result(instance, 1) if _returns_bool(instance) else None
+            return call.func, call.args, False, if_true
+        self._steps[tree] = step = wrap_step(system.model, call)
+        if step is not call:
+            return step, (), True, None
+        if is_plain_action:
+            self._bare_actions.add(tree)
+        return call.func, call.args, True, None
 
     def list_disabled(self, tree: int, offset: int) -> list[int]:
         """Return the trees that are disabled whenever this one fails a guard at that bytecode offset."""
         instances, surroundings = self._system.instances, self._system.surroundings
-        if (
-            not self._is_plain_action(instances[tree])
-            or surroundings is None
-            or surroundings.may_inspect_frames
-        ):
+        if tree not in self._bare_actions or surroundings is None or surroundings.may_inspect_frames:
             return []
         method = self._policy.method_of(tree)
         if (method, offset) not in self._guard_groups:
@@ -153,10 +158,6 @@ class Executor:
         return reply
 
     # -- implementation
-
-    def _is_plain_action(self, instance: Instance) -> bool:
-        """Return whether it is an action that needs no check that its nodes are up."""
-        return instance.kind == "action" and not self._system.model.layout.up
 
     def _decline(self, tree: int) -> DirectReply:
         self._discard()

@@ -16,7 +16,7 @@ from typing import Any
 def group_by_guard(
     action: Callable[..., Any], offset: int, arguments: dict[int, tuple[Any, ...]]
 ) -> dict[int, list[int]]:
-    """Return, for each tree, the trees that agree in the `arguments` that are used up to a bytecode offset."""
+    """Return, for each tree, the trees that agree in the `arguments` used up to a bytecode offset."""
     unused = _find_unused(action.__code__, offset) if isinstance(action, FunctionType) else set()
     groups: defaultdict[tuple[int, ...], list[int]] = defaultdict(list)
     for tree, values in arguments.items():

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cache
 from math import factorial, prod
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -243,12 +244,13 @@ def list_unsupported(model: Model) -> Iterator[Declared]:
 def _find_initial_classes(system: System) -> Classes:
     """Return the nodes of one type, and strings of one domain, that are symmetric in the initial states."""
     model = system.model
-    starts = [
-        _InitialStates(model, candidate) for candidate in (system, system.spec) if candidate is not None
-    ]
+
+    @cache  # only a model with candidates needs them
+    def list_starts() -> list[_InitialStates]:
+        return [_InitialStates(model, one) for one in (system, system.spec) if one is not None]
 
     def can_swap(*atoms: Atom) -> bool:
-        return all(start.are_invariant_under_swap(*atoms) for start in starts)
+        return all(start.are_invariant_under_swap(*atoms) for start in list_starts())
 
     node_types = dict.fromkeys(type(node) for node in model.layout.nodes)
     candidates: Classes = [
