@@ -119,10 +119,13 @@ def _find_misfits(system: System) -> Iterator[_Misfit]:
     types = FiniteTypes(model)
     yield from _find_in_variables([slots[p] for p in system.encoding.places() if slots.has(p)], types, model)
     for place in filter(slots.has, system.encoding.network.places()):
+        excluded: dict[int, list[Subject]] = {}  # by the message's id, since many queues have the same head
         for number, value in enumerate(slots[place].values):
             message = value.head if isinstance(value, Queue) else place.key
             if number and isinstance(message, Message):
-                for subject in _find_excluded_fields(message, types, model):
+                if id(message) not in excluded:
+                    excluded[id(message)] = list(_find_excluded_fields(message, types, model))
+                for subject in excluded[id(message)]:
                     yield _Misfit(subject, slots[place].number, number, f"{message!r} is in flight")
 
 
