@@ -313,6 +313,16 @@ def test_an_undeclared_reduction_fails_the_run() -> None:
         run_comparison(replace(comparison, checkers=undeclared), 1, ignore_progress)
 
 
+def test_two_processes_both_run_and_one_reports(tmp_path: Path) -> None:
+    from benchmarks.explore.comparison import Checker, Comparison, SearchStats, run_comparison
+    from benchmarks.explore.suite import run_twice_at_once
+
+    program = f"import tempfile; tempfile.mkstemp(dir={str(tmp_path)!r}); print(288)"
+    checker = Checker("one", [sys.executable, "-c", program], lambda printed: SearchStats(int(printed)))
+    run_comparison(Comparison("race", "", [run_twice_at_once(checker)], states=288), 1, ignore_progress)
+    assert len(list(tmp_path.iterdir())) == 2
+
+
 def test_figures_from_other_runs_are_labelled() -> None:
     from benchmarks.verify.jobs import JOBS
 
@@ -323,11 +333,12 @@ def test_figures_from_other_runs_are_labelled() -> None:
 
 
 def test_targets_refer_to_benchmarks_of_the_suite() -> None:
-    from benchmarks.explore.suite import COMMIT_NODES, RAFT_DEPTH, RAFT_OF_FIVE_DEPTH
+    from benchmarks.explore.suite import COMMIT_NODES, FULL, RAFT_DEPTH, RAFT_OF_FIVE_DEPTH
     from benchmarks.explore.targets import TARGETS
 
     measured = {
         f"two_phase_commit-{COMMIT_NODES}",
+        *(space.name for space in FULL if space.states > 1_000_000),
         f"raft-{RAFT_DEPTH}",
         f"raft_of_five-{RAFT_OF_FIVE_DEPTH}",
         "tiny",

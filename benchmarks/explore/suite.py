@@ -23,6 +23,7 @@ RAFT_OF_FIVE_DEPTH: Final = 15
 
 ONE_WORKER: Final = "dscheck, 1 worker"
 TWO_WORKERS: Final = "dscheck, 2 workers"
+TWO_PROCESSES: Final = "dscheck, 2 processes of 1 worker"
 WITH_SYMMETRY: Final = "dscheck, 1 worker, with symmetry"
 WITH_REFINEMENT: Final = "dscheck, 1 worker, with the refinement"
 COMMAND: Final = "dscheck explore"
@@ -126,8 +127,15 @@ def raft(name: str, depth: int, *, nodes: int, terms: int) -> Comparison:
         )
         for label, (workers, symmetry) in options.items()
     ]
+    checkers.append(run_twice_at_once(checkers[0]))
     params_text = ", ".join(f"{name} {value}" for name, value in params.items())
     return Comparison(name, f"{params_text}: all properties, {depth} steps deep", checkers)
+
+
+def run_twice_at_once(checker: Checker) -> Checker:
+    """Return two independent copies of a search, which show how much a second core gains on this machine."""
+    script = '"$@" > /dev/null & "$@"; status=$?; wait $! && exit $status'
+    return replace(checker, name=TWO_PROCESSES, command=["sh", "-c", script, "sh", *checker.command])
 
 
 def tiny() -> Comparison:

@@ -7,14 +7,17 @@ from dataclasses import dataclass
 from typing import Final
 
 from benchmarks.explore.comparison import CheckerResult
-from benchmarks.explore.peers import spin
+from benchmarks.explore.peers import spin, stateright
 from benchmarks.explore.suite import (
     COMMAND,
     COMMIT_NODES,
+    FULL,
     ONE_WORKER,
     RAFT_DEPTH,
     RAFT_OF_FIVE_DEPTH,
+    TWO_PROCESSES,
     TWO_WORKERS,
+    WITH_REFINEMENT,
     WITH_SYMMETRY,
 )
 
@@ -52,8 +55,24 @@ def _time_relative_to_spin(results: Results) -> float | None:
     return results[ONE_WORKER].cpu / results[spin.NAME].cpu if spin.NAME in results else None
 
 
+def _time_relative_to_best_peer(results: Results) -> float | None:
+    peers = (spin.NAME, stateright.ONE_THREAD)
+    if not all(peer in results for peer in peers):
+        return None
+    return results[ONE_WORKER].cpu / min(results[peer].cpu for peer in peers)
+
+
+def _cost_of_refinement(results: Results) -> float:
+    return results[WITH_REFINEMENT].cpu / results[ONE_WORKER].cpu
+
+
 def _speed_up(results: Results) -> float:
     return results[ONE_WORKER].wall / results[TWO_WORKERS].wall
+
+
+def _share_of_possible_speed_up(results: Results) -> float:
+    possible = 2 * results[ONE_WORKER].wall / results[TWO_PROCESSES].wall
+    return _speed_up(results) / possible
 
 
 def _gain_by_symmetry(results: Results) -> float:
@@ -67,6 +86,12 @@ _RAFT_OF_FIVE: Final = f"raft_of_five-{RAFT_OF_FIVE_DEPTH}"
 TARGETS: Final = (
     Target(_TWO_PHASE, "CPU time / SPIN's (the aim is 0.25)", 0.4, _time_relative_to_spin, "{:.2f}"),
     Target(_TWO_PHASE, "memory per state", 16, lambda s: s[ONE_WORKER].bytes_per_state, "{:.1f} B"),
+    Target(_TWO_PHASE, "with the refinement / without", 2, _cost_of_refinement, "{:.1f}"),
+    *(
+        Target(space.name, "CPU time / the best peer's", 0.5, _time_relative_to_best_peer, "{:.2f}")
+        for space in FULL
+        if space.states > 1_000_000
+    ),
     Target(
         _RAFT,
         "distinct states per CPU-second",
@@ -76,7 +101,10 @@ TARGETS: Final = (
         at_least=True,
     ),
     Target(_RAFT, "speed-up by a second worker", 1.7, _speed_up, "{:.2f}", at_least=True),
-    Target(_RAFT, "speed-up by symmetry", 2, _gain_by_symmetry, "{:.1f}", at_least=True),
+    Target(
+        _RAFT, "that speed-up / two processes'", 0.85, _share_of_possible_speed_up, "{:.0%}", at_least=True
+    ),
+    Target(_RAFT, "speed-up by symmetry", 3, _gain_by_symmetry, "{:.1f}", at_least=True),
     Target(_RAFT_OF_FIVE, "speed-up by symmetry", 10, _gain_by_symmetry, "{:.1f}", at_least=True),
     Target(_RAFT, "Python calls", 5000, lambda s: s[ONE_WORKER].facts.python_calls, "{:,.0f}"),
     Target("tiny", "time to the verdict", 0.4, lambda s: s[COMMAND].wall, "{:.2f} s"),
